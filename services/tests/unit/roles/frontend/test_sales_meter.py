@@ -9,7 +9,7 @@ import pytest
 from emporium._core.contracts.messages.frontend_reports import SalesSecond
 from emporium._core.ops.clock import ManualClock
 from emporium._core.ops.errors import BadRequest, NotServing, OutcomeUnknown
-from emporium._roles.frontend.monitor.latencies import bucket_of, percentile
+from emporium._roles.frontend.monitor.latencies import LAST_BUCKET, bucket_of, percentile
 from emporium._roles.frontend.monitor.sales_meter import (
     DENSE_MS,
     FAILED_MS,
@@ -205,11 +205,18 @@ def test_each_second_is_closed_once_and_a_late_report_does_not_reopen_it() -> No
     assert [(second.at, second.purchases) for second in closed] == [(T + 8_000, 0), (T + 9_000, 0)]
 
 
-@pytest.mark.parametrize("took", [0.0, 0.1, 1.0, 250.0, 1e9])
+@pytest.mark.parametrize("took", [0.1, 1.0, 250.0, 1e5])
 def test_a_latency_bucket_overestimates_by_at_most_11_percent_within_its_range(took: float) -> None:
     shown = percentile({bucket_of(took): 1}, 0.5)
     assert shown is not None
-    assert took <= 0.1 or took > 1e5 or took <= shown <= 1.11 * took
+    assert took <= shown <= 1.11 * took
+
+
+def test_latencies_outside_the_range_count_in_the_first_or_last_bucket() -> None:
+    assert (bucket_of(0.0), bucket_of(1e9)) == (0, LAST_BUCKET)
+
+
+def test_a_histogram_without_samples_has_no_percentile() -> None:
     assert percentile({}, 0.5) is None
 
 

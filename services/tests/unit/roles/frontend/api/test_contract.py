@@ -310,6 +310,7 @@ def test_following_the_openapi_links_of_a_new_order_returns_200() -> None:
     document = openapi.document(find_edition("bookstore"))
     links = document["paths"]["/v1/orders"]["post"]["responses"]["201"]["links"]
     paths = {name: path for name, _, path in operations()}
+    assert links
     for link in links.values():
         for name, pointer in link["parameters"].items():
             member = pointer.removeprefix("$response.body#/")
