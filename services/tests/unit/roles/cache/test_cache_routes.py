@@ -101,7 +101,7 @@ def test_an_invalidation_drops_the_entry_and_is_acknowledged_and_logged(cache: C
     assert refused == Stored(stored=False)
 
 
-def test_a_cache_that_has_returned_its_lease_misses(cache: Cache) -> None:
+def test_a_closed_cache_returns_its_lease_to_the_catalog_and_then_misses(cache: Cache) -> None:
     cache.service.answer(PutCache("item:1", ItemFound(VIEW), SESSION))
     cache.cache_client.close()
     assert cache.service.answer(LookupCache("1")) == CacheMiss("", lease=False)
@@ -155,7 +155,7 @@ def test_the_lookup_and_search_routes_miss_before_a_fill_and_hit_after_it(cache:
 
 
 @pytest.mark.parametrize("changed", [{"session": "1-0-0"}, {"session": "x"}, {"commit_index": 1}])
-def test_a_fill_with_another_session_or_a_stale_index_is_not_stored(
+def test_a_fill_from_another_lease_session_or_older_than_an_invalidation_is_not_stored(
     cache: Cache, changed: dict[str, Any]
 ) -> None:
     cache.connections.tell(0, Invalidate(SESSION, 7, ("item:1", "topic:t")))

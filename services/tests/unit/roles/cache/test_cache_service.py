@@ -82,7 +82,7 @@ def new_service(session: str = "s", minimum_index: int = 0) -> tuple[CacheServic
         ("lists", OF_ALL, SearchCache(""), ["put_search_cache,", "search,"]),
     ],
 )
-def test_a_filled_entry_is_a_hit_and_both_requests_are_logged(
+def test_a_read_after_a_fill_hits_and_both_requests_are_logged(
     key: str, value: object, question: object, lines: list[str]
 ) -> None:
     service, written = new_service()
@@ -92,7 +92,9 @@ def test_a_filled_entry_is_a_hit_and_both_requests_are_logged(
 
 
 @pytest.mark.parametrize("session", ["s", ""])
-def test_a_miss_reports_the_session_and_whether_the_cache_has_a_lease(session: str) -> None:
+def test_a_miss_reports_whether_the_cache_has_a_lease_and_the_lease_session_id(
+    session: str,
+) -> None:
     service, written = new_service(session)
     assert service.answer(LookupCache("7")) == CacheMiss(session, lease=bool(session))
     assert service.answer(SearchCache("a")) == CacheMiss(session, lease=bool(session))
@@ -103,7 +105,7 @@ def test_a_miss_reports_the_session_and_whether_the_cache_has_a_lease(session: s
     ("key", "value", "index"),
     [("item:7", FOUND, 12), ("topic:a", OF_A_TOPIC, 13), ("lists", OF_ALL, 14)],
 )
-def test_a_fill_is_stored_only_with_a_recent_index_and_the_current_session(
+def test_a_fill_is_stored_only_with_a_recent_log_index_and_the_current_lease_session(
     key: str, value: object, index: int
 ) -> None:
     assert new_service(minimum_index=index)[0].answer(PutCache(key, value, "s")) == Stored(
@@ -164,14 +166,14 @@ def test_dropping_an_item_removes_only_the_entries_that_contain_it() -> None:
     assert service.answer(SearchCache("b")) == CacheHit(other)
 
 
-def test_an_offers_read_misses_if_the_entry_store_has_no_atomic_read():
+def test_an_availability_read_misses_if_the_cache_cannot_read_several_entries_atomically():
     """A store that implements only `LeasedCopies` leaves availability to the catalog."""
     service = CacheService(Shelf("s"), lambda _: None)
     assert service.answer(PutCache("item:7", FOUND, "s")) == Stored(stored=True)
     assert isinstance(service.answer(ReadOffers(("7",))), CacheMiss)
 
 
-def test_an_offers_read_misses_on_an_entry_from_before_level_3():
+def test_an_availability_read_misses_on_an_item_cached_in_the_old_format():
     """Such an entry outlives an upgrade, and lacks the fields that availability needs."""
     query, details = ReadOffers(("7",)), ItemDetails("7", "Seven", "a", 700, 3, 12)
     assert cached_offers(query, {"item:7": FOUND}.get) is None

@@ -119,7 +119,7 @@ def test_a_page_fits_into_a_message_even_with_long_titles(title: str) -> None:
     assert len(pages_of(shop(400))) == 1
 
 
-def test_an_item_above_the_page_size_limit_gets_its_own_page() -> None:
+def test_an_item_larger_than_the_byte_limit_of_a_list_page_gets_its_own_page() -> None:
     """Otherwise paging would make no progress."""
     assert [len(page) for page in pages_of(shop(3, "x" * LIST_BYTES))] == [1, 1, 1]
 
@@ -135,7 +135,7 @@ def test_a_page_cursor_that_is_not_an_item_id_is_malformed(after: str) -> None:
     assert said.payload == Malformed("after", ANY)
 
 
-def test_expired_outcomes_leave_no_trace_in_the_outcome_digest() -> None:
+def test_the_idempotency_tables_digest_depends_only_on_its_unexpired_entries() -> None:
     table, young = Outcomes(), Outcomes()
     assert table.digest == 0
     table.add("a", START, ("m",), Malformed("x", "y"))
@@ -155,14 +155,14 @@ def test_expired_outcomes_leave_no_trace_in_the_outcome_digest() -> None:
     assert (table.digest, table.next_free) == (0, 0)
 
 
-def test_the_outcome_table_is_full_exactly_at_its_limit() -> None:
+def test_the_idempotency_table_is_full_exactly_at_its_limit() -> None:
     table = Outcomes(limit=2)
     for name, full in (("a", False), ("b", True)):
         table.add(name, START, ("m",), Malformed("x", "y"))
         assert table.full is full
 
 
-def test_an_item_change_advances_cluster_time_and_expires_old_outcomes() -> None:
+def test_an_item_change_advances_cluster_time_and_expires_day_old_idempotency_keys() -> None:
     """Cluster time never goes back, and outcomes expire after a day."""
     state = open_catalog()
     state.apply(3, change("c1", "1", 5, None, stamp=START + 9))
@@ -215,7 +215,7 @@ def test_each_field_of_an_item_change_is_checked_against_its_limits(
     assert (problem.field if problem else "") == field
 
 
-def test_a_new_order_group_registers_with_any_epoch_and_fences_the_old_group() -> None:
+def test_a_new_order_cluster_can_register_with_a_lower_epoch_and_locks_out_the_old_one() -> None:
     """Epochs are compared only within a group."""
     state = open_catalog()
     assert state.apply(3, register(epoch=9)).fact == OrdersRegistered(START)
@@ -226,7 +226,7 @@ def test_a_new_order_group_registers_with_any_epoch_and_fences_the_old_group() -
     assert isinstance(state.apply(7, take("r1")).fact, TakeFenced)
 
 
-def test_an_item_change_is_overloaded_until_the_full_outcome_table_has_space() -> None:
+def test_an_item_change_is_rejected_as_overloaded_until_the_idempotency_table_has_space() -> None:
     """The response says how long to wait, and the idempotency key stays unused."""
     state = open_catalog()
     state.outcomes.limit = 1
@@ -250,7 +250,7 @@ def test_a_purchase_quantity_must_be_between_one_and_the_limit(
     assert problem is None or problem.field == "quantity"
 
 
-def test_state_digests_do_not_change_between_versions() -> None:
+def test_state_digests_match_fixed_values_so_that_releases_stay_comparable() -> None:
     """Replicas of different versions are compared by their digests."""
     state = open_catalog()
     assert state.digest() == DIGESTS[0]
@@ -279,7 +279,7 @@ def test_the_status_reports_sales_and_how_full_the_rejection_table_is() -> None:
     }
 
 
-def test_a_full_rejection_table_accepts_new_rejections_after_a_day() -> None:
+def test_a_full_rejection_table_gains_space_as_each_rejection_becomes_a_day_old() -> None:
     """Only a command deletes old rejections, and a sold-out store has no other commands."""
     state = open_catalog()
     replica = Replica(state, CatalogService(state, refusal_bytes=2 * COST_BYTES), FakeContext())
@@ -313,14 +313,16 @@ def test_a_follower_forwards_an_item_change_only_if_it_knows_another_leader(prim
 
 
 @pytest.mark.parametrize("within", [False, True])
-def test_a_data_set_preserves_its_items_and_the_sell_back_rule(within: bool) -> None:
+def test_initial_data_loads_with_the_items_and_sell_back_setting_it_was_written_with(
+    within: bool,
+) -> None:
     items = CatalogState().start(DATA)
     state = CatalogState()
     assert state.start(data_set(items, sells_within_stock=within)) == items
     assert state.sells_within_stock is within
 
 
-def test_queries_report_the_units_traded_per_item_and_the_total_of_sales() -> None:
+def test_queries_count_both_purchases_and_sell_backs_in_traded_units_and_ledger_length() -> None:
     """Traded units include both purchases and sell-backs."""
     state = open_catalog()
     state.apply(3, take("r1", "2", 3))

@@ -35,7 +35,7 @@ def make(*, faults: bool = False) -> tuple[FlaskClient, FakeReplica, FakeStore]:
     return app.test_client(), replica, store
 
 
-def test_topic_and_item_queries_respond_in_the_course_design_format() -> None:
+def test_topic_and_item_queries_respond_in_the_bookstore_json_format() -> None:
     client, _, _ = make()
     assert client.get("/query_by_topic?topic=travel").get_json() == {
         "result": [{"item_number": "7", "title": "Spring"}]
@@ -184,7 +184,7 @@ def test_operator_routes_need_the_token_unless_fault_injection_is_on(
     assert open_client.open(path, method=method).status_code != 401
 
 
-def test_public_routes_return_503_between_shutdown_and_recover() -> None:
+def test_queries_updates_and_status_return_503_between_the_shutdown_and_recover_calls() -> None:
     client, replica, _ = make(faults=True)
     assert client.get("/shutdown").get_json() == {"result": "Succeed"}
     for path in ("/query_by_item?item_number=1", "/query_by_topic?topic=travel", "/v1/status"):
@@ -197,7 +197,7 @@ def test_public_routes_return_503_between_shutdown_and_recover() -> None:
 
 
 @pytest.mark.parametrize("hook", ["/shutdown", "/recover"])
-def test_the_fault_hooks_are_rejected_while_the_replica_copies_rows(hook: str) -> None:
+def test_shutdown_and_recover_return_503_while_the_replica_copies_a_peers_ledger(hook: str) -> None:
     """They would wait for minutes, and then stop the replica that has just started."""
     client, replica, _ = make(faults=True)
     replica.starting = "copies the rows of catalog-1"
@@ -229,7 +229,7 @@ def test_an_update_at_a_non_leader_gets_421_with_a_leader_hint() -> None:
     assert (answer.get_json()["hint"], answer.get_json()["definite"]) == (2, True)
 
 
-def test_an_unavailable_read_and_an_unanswered_update_get_503() -> None:
+def test_a_read_without_a_majority_and_an_update_without_a_reply_both_get_503() -> None:
     """The outcome of the update is unknown, so the response includes its idempotency key."""
     client, replica, _ = make(faults=True)
     replica.rule = lambda _role, _replica, _payload: Unavailable("no majority")
@@ -240,7 +240,7 @@ def test_an_unavailable_read_and_an_unanswered_update_get_503() -> None:
     assert len(answer.get_json()["request_id"]) == 32
 
 
-def test_the_digest_route_returns_the_fields_that_verify_needs() -> None:
+def test_the_digest_route_returns_the_state_hashes_item_totals_and_restock_settings() -> None:
     client, _, _ = make(faults=True)
     told = client.get("/v1/digest").get_json()
     assert told == {
@@ -255,7 +255,7 @@ def test_the_digest_route_returns_the_fields_that_verify_needs() -> None:
     }
 
 
-def test_fault_rules_can_be_set_listed_and_cleared() -> None:
+def test_injected_network_faults_can_be_set_listed_and_cleared() -> None:
     client, replica, _ = make(faults=True)
     assert client.post("/v1/faults", json={"to": "catalog-1", "loss": 0.5}).status_code == 200
     told = client.post("/v1/faults", json={"cut": ["order-0", "*"]}).get_json()
@@ -265,7 +265,7 @@ def test_fault_rules_can_be_set_listed_and_cleared() -> None:
     assert replica.faults.rules == []
 
 
-def test_a_disk_delay_can_be_set_without_naming_a_peer() -> None:
+def test_a_disk_delay_fault_can_be_injected_without_naming_a_peer() -> None:
     client, replica, _ = make(faults=True)
     assert client.post("/v1/faults", json={"disk_delay_ms": 400, "to": None}).status_code == 200
     assert replica.faults.rules == [{"disk_delay_ms": 400}]
@@ -288,7 +288,9 @@ def test_a_disk_delay_can_be_set_without_naming_a_peer() -> None:
         ([], "body"),
     ],
 )
-def test_an_invalid_fault_rule_gets_a_400_that_names_the_field(body: Any, field: str) -> None:
+def test_an_invalid_fault_injection_request_gets_a_400_that_names_the_field(
+    body: Any, field: str
+) -> None:
     client, replica, _ = make(faults=True)
     assert is_problem(client.post("/v1/faults", json=body), 400, "bad-request", field)
     assert replica.faults.rules == []

@@ -139,7 +139,7 @@ def test_a_retry_gets_the_stored_outcome_without_a_new_log_entry() -> None:
     assert not replica.context.activity
 
 
-def test_a_command_carries_the_later_of_cluster_time_and_the_leader_clock() -> None:
+def test_a_sale_is_timestamped_with_the_later_of_cluster_time_and_the_leaders_clock() -> None:
     """A leader with a slow clock does not turn cluster time back."""
     replica = catalog(clock=START - 5)
     sold = take(replica, "r1")
@@ -174,7 +174,7 @@ def test_a_follower_forwards_an_item_change_and_relays_the_response(payload: obj
     assert not replica.context.proposed
 
 
-def test_an_item_write_is_forwarded_only_once() -> None:
+def test_a_follower_does_not_forward_an_item_edit_that_was_already_forwarded() -> None:
     """Two followers with outdated views must not pass it back and forth."""
     replica = catalog(leading=False, leader=2, epoch=7)
     write = EditItems("e", (ItemEdit("1", price=5),))
@@ -194,7 +194,9 @@ def test_an_item_write_is_forwarded_only_once() -> None:
         ("unknown", OutcomeUnknown("r1")),
     ],
 )
-def test_a_failed_proposal_gets_the_matching_error_response(status: str, expected: object) -> None:
+def test_a_deduction_whose_log_proposal_fails_gets_an_error_that_matches_the_cause(
+    status: str, expected: object
+) -> None:
     """The error is definite unless the entry may still be committed."""
     replica = catalog()
     request(replica, take_stock("r1"))
@@ -215,8 +217,7 @@ def test_a_timed_out_deduction_has_an_unknown_outcome_and_may_still_commit() -> 
     assert replica.machine.ledger.length == 1  # type: ignore[attr-defined]
 
 
-def test_only_a_purchase_logs_a_stock_check_in_the_activity_log() -> None:
-    """A sell-back and an item change log only their updates."""
+def test_a_sell_back_or_an_item_change_writes_only_an_update_line_to_the_activity_log() -> None:
     replica = catalog()
     take(replica, "s1", side=SELL)
     replica.ask(ChangeItem("2", 1500, 3, "c1"))
@@ -249,7 +250,7 @@ def test_a_malformed_request_is_rejected_before_it_is_proposed() -> None:
     assert not replica.context.proposed
 
 
-def test_a_full_rejection_table_answers_overloaded_instead_of_a_new_rejection() -> None:
+def test_an_out_of_stock_purchase_gets_overloaded_while_the_rejection_table_is_full() -> None:
     """The idempotency key stays unused, and the response says when the oldest rejection expires.
     Retries, sales and item changes still work."""
     state = open_catalog()
@@ -329,7 +330,7 @@ def sell(replica: Replica, *names: str) -> None:
     replica.commit()
 
 
-def test_a_ledger_subscriber_gets_the_sales_of_one_step_in_one_message() -> None:
+def test_a_subscribed_order_replica_gets_sales_committed_together_in_one_message() -> None:
     """Nothing is sent while there are no sales, or to a replica that has not subscribed."""
     replica = catalog()
     replica.receive(FollowLedger(0), role="order", replica=2)
@@ -343,7 +344,7 @@ def test_a_ledger_subscriber_gets_the_sales_of_one_step_in_one_message() -> None
     assert [(part.after, len(part.sales)) for part in parts(replica)] == [(1, 2)]
 
 
-def test_no_sale_above_the_visible_index_is_sent() -> None:
+def test_a_sale_is_streamed_to_order_replicas_only_after_cache_invalidation_reaches_it() -> None:
     """Applying a sale is not enough: a lease holder may still serve an older cache entry."""
     replica = catalog(visible_index=2)
     replica.receive(FollowLedger(0), role="order")
@@ -356,7 +357,7 @@ def test_no_sale_above_the_visible_index_is_sent() -> None:
         assert (part.after, len(part.sales), part.length) == (index - 3, 1, index - 2)
 
 
-def test_a_ledger_subscription_must_be_renewed_after_a_sale_or_time_limit() -> None:
+def test_an_order_replicas_sales_subscription_ends_at_a_row_or_time_limit_unless_renewed() -> None:
     """A subscription from before the start of the ledger begins at sale 1."""
     state = open_catalog(json.dumps({"items": [_item(1_000)], "ledger_chain": "b"}))
     replica = Replica(state, CatalogService(state))
@@ -396,7 +397,7 @@ def test_only_a_leader_streams_the_ledger_and_to_a_limited_number_of_replicas() 
 # --- reads ---
 
 
-def test_only_a_linearizable_read_waits_until_its_index_is_visible() -> None:
+def test_only_a_linearizable_read_delays_its_reply_until_caches_are_invalidated() -> None:
     """The response names the applied index at which the item was read."""
     replica = catalog(leading=False)
     for level, held in (("linearizable", True), ("local", False), ("primary", False)):
@@ -443,7 +444,7 @@ def test_a_read_that_no_majority_confirms_fails_and_is_not_logged() -> None:
     assert not replica.context.activity
 
 
-def test_a_missing_item_response_carries_the_index_of_the_read() -> None:
+def test_an_item_not_found_response_carries_the_log_index_of_the_read() -> None:
     """The index lets this response be ordered like any other."""
     replica = catalog()
     replica.ask(QueryItem("9", "linearizable"))
@@ -451,7 +452,7 @@ def test_a_missing_item_response_carries_the_index_of_the_read() -> None:
     assert answer(replica).payload == ItemMissing("9", 2)
 
 
-def test_an_outcome_is_found_by_its_idempotency_key_with_a_linearizable_read() -> None:
+def test_a_purchase_outcome_is_looked_up_by_idempotency_key_with_a_linearizable_read() -> None:
     replica = catalog()
     sold = take(replica, "r1")
     take(replica, "r2", "3")
@@ -466,7 +467,7 @@ def test_an_outcome_is_found_by_its_idempotency_key_with_a_linearizable_read() -
         assert answer(replica).payload == expected
 
 
-def test_an_order_group_registration_is_committed_through_the_log() -> None:
+def test_the_catalog_commits_the_order_clusters_registration_through_its_log() -> None:
     state = CatalogState()
     state.start(json.dumps({"items": [_item(1)], "ledger_chain": ""}))
     replica = Replica(state, CatalogService(state))
@@ -476,7 +477,7 @@ def test_an_order_group_registration_is_committed_through_the_log() -> None:
     assert state.order_group == ORDERS
 
 
-def test_a_follower_returns_its_digest_and_item_totals_immediately() -> None:
+def test_a_follower_answers_a_digest_request_with_its_own_item_totals_without_waiting() -> None:
     replica = catalog(leading=False)
     replica.ask(AskDigest())
     payload = answer(replica).payload
@@ -492,7 +493,7 @@ def test_a_follower_returns_its_digest_and_item_totals_immediately() -> None:
     }
 
 
-def test_an_expired_ledger_subscription_frees_its_slot() -> None:
+def test_an_expired_sales_stream_subscription_makes_room_for_another_order_replica() -> None:
     replica = catalog()
     for number in range(FOLLOWERS_LIMIT):
         replica.receive(FollowLedger(0), role="order", replica=number)

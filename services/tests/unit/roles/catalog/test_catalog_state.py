@@ -117,7 +117,7 @@ def test_competing_purchases_never_sell_more_than_the_stock() -> None:
     assert state.ledger.length == 3
 
 
-def test_a_fenced_deduction_only_advances_cluster_time() -> None:
+def test_a_late_deduction_or_one_from_a_stale_order_leader_only_advances_cluster_time() -> None:
     """Another group, an older epoch or a missed deadline leaves the idempotency key unused."""
     state = open_catalog()
     state.apply(3, register(epoch=4))
@@ -131,7 +131,7 @@ def test_a_fenced_deduction_only_advances_cluster_time() -> None:
     assert isinstance(state.apply(7, take("r1", order_epoch=4)).fact, StockTaken)
 
 
-def test_all_deductions_are_fenced_until_an_order_group_registers() -> None:
+def test_all_deductions_are_rejected_until_an_order_cluster_registers_with_the_catalog() -> None:
     state = CatalogState()
     state.start(DATA)
     assert state.apply(2, take("r1")).fact == TakeFenced("group", START)
@@ -178,7 +178,7 @@ def test_a_sell_back_adds_stock_and_is_recorded_as_a_sale() -> None:
     check_books(state)
 
 
-def test_a_store_can_reject_a_sell_back_that_exceeds_its_current_stock() -> None:
+def test_a_store_can_be_configured_to_reject_a_sell_back_of_more_units_than_are_in_stock() -> None:
     """Course design 002 requires this. The rule comes from the data set and survives a restart."""
     state = CatalogState()
     state.start(DATA[:-1] + ', "sells_within_stock": true}')
@@ -218,7 +218,7 @@ def test_a_retry_after_a_price_change_returns_the_original_price() -> None:
     assert (repeated.sale.price, fresh.sale.price) == (1000, 9)
 
 
-def test_a_registration_fences_older_epochs_and_former_order_groups() -> None:
+def test_a_new_order_cluster_needs_the_full_ledger_to_register_and_locks_out_the_old_one() -> None:
     """A new group can register only with the complete ledger, and the old group cannot return."""
     state = open_catalog()
     state.apply(3, take("r1"))
@@ -263,13 +263,13 @@ def test_an_invalid_command_raises_and_leaves_the_state_unchanged() -> None:
     assert whole(state) == before
 
 
-def test_initial_items_are_logged_in_the_course_design_format() -> None:
+def test_initial_items_are_formatted_as_comma_separated_init_log_lines() -> None:
     """The fields are item number, stock, cost, topic and title."""
     lines = [line_of(item) for item in CatalogState().start(DATA)]
     assert lines == ["init,1,3,10,a,One", "init,2,5,20.50,a,Two", "init,3,0,0.05,b,Three"]
 
 
-def test_an_invalid_data_set_is_rejected() -> None:
+def test_starting_with_invalid_initial_data_raises() -> None:
     items = json.loads(DATA)["items"]
     for data in (
         "",
@@ -317,7 +317,7 @@ def test_negative_stock_or_a_ledger_gap_raises_an_error() -> None:
         empty.load([[2, "r", "1", 1, "buy", 1, 1, "c", 3]])
 
 
-def test_a_group_restored_from_a_backup_keeps_its_ledger_and_idempotency_keys() -> None:
+def test_a_catalog_restored_from_a_backup_keeps_its_ledger_and_idempotency_keys() -> None:
     """The hash chain is kept, while log indexes start again."""
     state = open_catalog()
     sold = state.apply(300, take("r1")).fact
@@ -332,7 +332,7 @@ def test_a_group_restored_from_a_backup_keeps_its_ledger_and_idempotency_keys() 
     assert restored.apply(3, take("r2", "3")).fact == TakeRefused("out_of_stock")
 
 
-def test_the_base_of_the_hash_chain_is_given_or_derived_from_the_data_set() -> None:
+def test_the_ledgers_first_hash_is_derived_from_the_initial_data_unless_one_is_given() -> None:
     states = [CatalogState(), CatalogState(), CatalogState()]
     given = json.dumps({"items": [], "ledger_chain": "given"})
     for state, data in zip(states, (DATA, json.dumps({"items": []}), given), strict=True):
@@ -341,7 +341,7 @@ def test_the_base_of_the_hash_chain_is_given_or_derived_from_the_data_set() -> N
     assert states[2].ledger.base == "given"
 
 
-def test_the_ledger_recognizes_its_history_by_row_number_and_chain_hash() -> None:
+def test_the_ledger_confirms_a_prefix_only_if_both_its_length_and_chain_hash_match() -> None:
     """An empty history without a hash matches every ledger."""
     ledger = Ledger(CatalogState().rows, "base")
     sales = sales_of(5)

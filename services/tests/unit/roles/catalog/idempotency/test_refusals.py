@@ -37,7 +37,7 @@ def test_many_stored_rejections_block_neither_a_restock_nor_a_sale() -> None:
     check_roundtrip(state)
 
 
-def test_a_full_table_of_item_changes_reports_when_to_retry(
+def test_an_item_change_gets_a_retry_delay_if_the_idempotency_table_is_full(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The oldest change expires after a day."""
@@ -64,7 +64,7 @@ def test_rejections_expire_oldest_first_at_a_constant_cost_each() -> None:
     assert (refusals.digest, refusals.room_at(1)) == (empty, 0)
 
 
-def test_the_table_has_space_only_when_all_excess_rejections_have_expired() -> None:
+def test_an_overfull_rejection_table_has_space_only_once_it_drops_below_its_limit() -> None:
     """If only the oldest counted, each expiry would admit every request that arrives before the
     deletion."""
     refusals = Refusals()
@@ -74,7 +74,7 @@ def test_the_table_has_space_only_when_all_excess_rejections_have_expired() -> N
     assert found == [0, *(START + number + KEEP_MS for number in (0, 2, 4))]
 
 
-def test_a_snapshot_rewrites_only_the_first_and_last_page_of_a_table() -> None:
+def test_a_snapshot_rewrites_only_the_changed_first_and_last_pages_of_idempotency_tables() -> None:
     """This keeps snapshots of a full table cheap, including the first one after a restart."""
     state = open_catalog()
     for number in range(3 * PAGE_RECORDS):
@@ -105,7 +105,7 @@ def test_rejections_that_expire_together_are_deleted_in_bounded_batches() -> Non
 
 
 @pytest.mark.parametrize("text", ["?", "AAAA", "A" * 55 + "="])
-def test_a_corrupt_rejection_page_is_not_loaded(text: str) -> None:
+def test_loading_a_corrupt_snapshot_page_of_rejections_raises(text: str) -> None:
     with pytest.raises(ValueError, match=r".+"):
         Refusals().load(text, 0)
 
@@ -127,7 +127,7 @@ def test_sell_backs_and_restocks_cannot_exceed_the_stock_limit() -> None:
     check_roundtrip(state)
 
 
-def test_a_page_with_a_duplicate_rejection_or_an_unknown_reason_is_not_loaded() -> None:
+def test_loading_a_snapshot_page_with_a_duplicate_rejection_or_an_unknown_reason_raises() -> None:
     refusals = Refusals()
     refusals.add("r1", START, ("take", "1", 1, "buy"), REASONS[-1])
     ((_, text),) = refusals.pages(())

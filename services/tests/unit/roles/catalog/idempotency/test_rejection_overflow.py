@@ -26,7 +26,7 @@ def reject(store, count):
     return carts
 
 
-def test_rejections_keep_their_true_reason_when_the_table_is_full(store):
+def test_a_rejected_order_still_gets_its_specific_reason_when_the_rejection_table_is_full(store):
     """This also holds for plain purchases and for lookups by idempotency key."""
     *_, last = reject(store, 20)
     assert len(store.state.refusals) == KEPT
@@ -45,7 +45,7 @@ def test_retries_keep_their_outcome_despite_many_rejections_and_a_restock(store)
     assert store.ask(bought).order.number == number
 
 
-def test_only_rejections_beyond_the_table_limit_expire_early(store):
+def test_only_rejections_that_did_not_fit_into_the_main_table_are_forgotten_early(store):
     """Their number therefore depends only on the rate of rejections."""
     rejected = reject(store, 50)
     for _ in range(3):
@@ -57,7 +57,9 @@ def test_only_rejections_beyond_the_table_limit_expire_early(store):
     assert store.ask(rejected[KEPT]).order.number == 1
 
 
-def test_rejections_beyond_the_overflow_limit_get_overloaded_instead(monkeypatch):
+def test_an_out_of_stock_order_gets_overloaded_if_the_main_and_overflow_tables_are_full(
+    monkeypatch,
+):
     """Their idempotency keys stay unused. Orders still succeed, and the store recovers by
     itself."""
     monkeypatch.setattr(overflow, "MAX_BRIEF", 5)

@@ -78,7 +78,9 @@ def test_a_restock_uses_the_stock_at_apply_time_rather_than_at_proposal_time() -
 
 
 @pytest.mark.parametrize(("below", "level"), [(0, 5), (6, 5), (-1, 5), (1, MOST_STOCK + 1)])
-def test_an_invalid_restock_rule_is_unsupported_and_changes_nothing(below: int, level: int) -> None:
+def test_applying_a_restock_with_an_invalid_threshold_or_target_raises_and_changes_nothing(
+    below: int, level: int
+) -> None:
     """Only a release with other limits can have logged it."""
     state = open_catalog()
     before = state.digest()
@@ -133,7 +135,7 @@ def test_a_follower_never_restocks_and_a_new_leader_waits_one_interval() -> None
     assert replica.context.proposed
 
 
-def test_the_digest_includes_the_restock_rule() -> None:
+def test_the_reply_to_a_state_digest_request_includes_the_restock_threshold_and_target() -> None:
     """The checkers need the rule, because an automatic restock is in no client's history."""
     replica = catalog()
     replica.ask(AskDigest())

@@ -51,7 +51,9 @@ def test_an_edited_item_is_found_by_its_new_title_only(inventory):
     assert inventory.search("998 mug", "", "", 0) == ([], "")
 
 
-def test_a_cursor_stays_valid_when_its_item_changes_topic(inventory):
+def test_paging_by_topic_continues_in_place_after_the_cursors_item_moves_to_another_topic(
+    inventory,
+):
     """The list continues at the item's former position."""
     _, cursor = inventory.page("Cups", "", 2)
     inventory.edit(inventory[cursor], ItemEdit(cursor, topic="other"))
@@ -60,7 +62,7 @@ def test_a_cursor_stays_valid_when_its_item_changes_topic(inventory):
 
 
 @pytest.mark.parametrize("count", [1, search.PENDING_EDITS, 700])
-def test_edits_are_found_whether_or_not_their_block_was_rebuilt(inventory, count):
+def test_search_finds_only_the_latest_titles_after_few_or_many_edits(inventory, count):
     """The second edit of an item replaces the first."""
     names = [f"sku-{n}" for n in range(999, 999 - count, -1)]
     for title in ("Plate", "Bowl"):
@@ -79,7 +81,7 @@ def test_edits_are_found_whether_or_not_their_block_was_rebuilt(inventory, count
         ("мой/мои ガス/カス कुल/कल ข้าว/ขาว 한/하 ≠/= ñ/\u0303", False),
     ],
 )
-def test_accents_are_ignored_unless_they_make_another_letter(pairs, equal):
+def test_search_ignores_accents_unless_they_form_a_distinct_letter(pairs, equal):
     """This holds for the query and for the item, in composed and decomposed form."""
     for pair, step, form in product(pairs.split(), (1, -1), ("NFC", "NFD")):
         title, text = normalize(form, pair).split("/")[::step]

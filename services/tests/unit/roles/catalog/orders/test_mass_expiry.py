@@ -26,7 +26,7 @@ def _keys(state):
 
 
 @pytest.mark.parametrize("level", [4, levels.NEWEST])
-def test_every_ledger_reader_sees_each_hold_of_a_mass_expiry(level):
+def test_holds_that_expire_together_each_show_as_expired_in_lists_history_and_the_event_feed(level):
     """Level 4 keeps its released row format. Other orders and their rows lie between the holds."""
     store = WiredShop(level=level)
     store.operate(edit("a", stock=1_000))
@@ -67,7 +67,7 @@ def test_every_ledger_reader_sees_each_hold_of_a_mass_expiry(level):
 
 @pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
 @pytest.mark.parametrize("seed", sampled(range(5)))
-def test_the_units_of_a_customer_are_the_sum_of_its_held_and_confirmed_orders(
+def test_a_customers_total_of_an_item_is_the_sum_of_their_held_and_confirmed_orders(
     monkeypatch, seed, cached
 ):
     """Holds of one customer overlap, and end in any order and in the same entry."""
@@ -94,7 +94,7 @@ def test_the_units_of_a_customer_are_the_sum_of_its_held_and_confirmed_orders(
 
 
 @pytest.mark.parametrize("seed", sampled(range(5)))
-def test_ledger_rows_do_not_depend_on_the_cache_of_customer_totals(monkeypatch, seed):
+def test_the_ledger_is_the_same_however_many_per_customer_unit_totals_are_cached(monkeypatch, seed):
     """Replicas cache different totals, and must write the same ledger."""
 
     def changes(cached):
@@ -112,7 +112,7 @@ def test_ledger_rows_do_not_depend_on_the_cache_of_customer_totals(monkeypatch, 
     assert changes(0) == changes(2) == changes(99)
 
 
-def test_customer_totals_are_listed_in_the_order_of_the_holds():
+def test_a_ledger_row_of_expired_holds_lists_each_customers_remaining_units_in_hold_order():
     """The order is part of the row's hash."""
     store = WiredShop()
     store.operate(edit("b", stock=5))
@@ -126,7 +126,9 @@ def test_customer_totals_are_listed_in_the_order_of_the_holds():
 
 
 @pytest.mark.parametrize("newest_first", [False, True])
-def test_the_newest_hold_of_a_customer_expires_without_storing_a_total(monkeypatch, newest_first):
+def test_an_expiry_records_the_customers_remaining_units_only_if_they_have_a_newer_order(
+    monkeypatch, newest_first
+):
     """Each total costs every replica an index write."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", 0)
     store = WiredShop()
@@ -141,7 +143,7 @@ def test_the_newest_hold_of_a_customer_expires_without_storing_a_total(monkeypat
     assert listed == ([0, 1] if newest_first else [1, 0])
 
 
-def test_a_lookup_of_customer_totals_decodes_each_expiry_batch_once():
+def test_counting_a_customers_units_of_many_items_decodes_a_shared_expiry_row_only_once():
     """A cart may name thousands of items whose totals one batch has corrected."""
     store, names = WiredShop(), [f"i{number}" for number in range(10)]
     store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 9) for name in names)))
@@ -154,7 +156,7 @@ def test_a_lookup_of_customer_totals_decodes_each_expiry_batch_once():
     assert (units, decoded.call_count) == (dict.fromkeys(names, 1), 2)
 
 
-def test_a_page_of_orders_decodes_each_expiry_batch_once():
+def test_listing_expired_orders_decodes_each_shared_expiry_row_only_once():
     """Neighbors with different durations expire in different batches."""
     store = WiredShop()
     store.operate(edit("a", stock=64))
@@ -168,7 +170,7 @@ def test_a_page_of_orders_decodes_each_expiry_batch_once():
     assert ({each.state for each in orders}, decoded.call_count) == ({"expired"}, 4)
 
 
-def test_a_large_hold_expires_in_its_own_ledger_row():
+def test_a_hold_with_many_lines_is_left_out_of_the_ledger_row_that_expires_small_holds():
     """A batch would repeat the customer for every line."""
     store, names = WiredShop(), [f"i{number}" for number in range(40)]
     store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 9) for name in names)))
@@ -181,7 +183,7 @@ def test_a_large_hold_expires_in_its_own_ledger_row():
     assert not any(order_book.OrderBook(ledger).customer_units("x", names).values())
 
 
-def test_finding_scattered_holds_skips_the_large_orders_between_them(monkeypatch):
+def test_looking_up_scattered_holds_reads_few_of_the_large_orders_between_them(monkeypatch):
     """Otherwise carts could make one step of expiry arbitrarily long."""
     monkeypatch.setattr(order_book, "PAGE_BYTES", 2_000)
     store, names = WiredShop(), [f"item-{number}" for number in range(60)]

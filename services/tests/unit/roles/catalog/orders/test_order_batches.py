@@ -93,7 +93,7 @@ def test_an_idle_leader_proposes_a_single_order_without_waiting() -> None:
     assert leader.proposals() == [Take(take_stock("a"), START)]
 
 
-def test_waiting_orders_form_one_entry_with_an_outcome_each() -> None:
+def test_orders_that_arrive_during_a_commit_share_one_log_entry_and_get_separate_outcomes() -> None:
     """Sales, rejections, carts and duplicate keys that arrive during a commit share an entry."""
     leader = Leader()
     leader.submit(take_stock("first", "2"))
@@ -114,7 +114,7 @@ def test_waiting_orders_form_one_entry_with_an_outcome_each() -> None:
     assert {sent.index for sent in leader.context.pushes} == {leader.context.applied}
 
 
-def test_a_batch_invalidates_all_affected_cache_keys_together() -> None:
+def test_a_batch_invalidates_the_same_cache_keys_when_proposed_and_when_applied() -> None:
     """The early keys and the applied keys both cover every affected cache entry."""
     leader = Leader()
     leader.submit(take_stock("a", "1"), cart("b", "1", "2"), take_stock("c", "2"))
@@ -125,7 +125,9 @@ def test_a_batch_invalidates_all_affected_cache_keys_together() -> None:
 
 
 @pytest.mark.parametrize("other", [take_stock("b", "3"), shop.SettleOrder("b", 1, "cancelled")])
-def test_an_order_with_unknown_effects_prevents_early_invalidation_of_its_batch(other: Any) -> None:
+def test_a_batch_with_a_cancellation_or_likely_rejection_invalidates_no_cache_key_before_commit(
+    other: Any,
+) -> None:
     """A cancellation or an expected rejection may change items that the early keys would omit."""
     leader = Leader()
     leader.submit(cart("hold", "2", hold_seconds=60))
@@ -134,7 +136,7 @@ def test_an_order_with_unknown_effects_prevents_early_invalidation_of_its_batch(
     assert leader.context.early_keys[1:] == [()]
 
 
-def test_a_topic_change_that_overtakes_a_waiting_order_prevents_early_invalidation() -> None:
+def test_an_order_invalidates_no_cache_key_before_commit_if_its_items_topic_is_changing() -> None:
     """The keys of an order are unknown while an earlier entry changes its topic."""
     leader = Leader()
     leader.submit(take_stock("first", "2"))
@@ -161,15 +163,14 @@ def test_a_batch_gives_the_same_state_as_single_entries() -> None:
     assert batched.state.digest() == single.state.digest()
 
 
-def test_orders_are_not_batched_below_feature_level_4() -> None:
+def test_orders_are_not_batched_until_the_cluster_is_upgraded_to_feature_level_4() -> None:
     """Each order has its own entry while older replicas may be in the group."""
     leader = Leader(level=3)
     leader.submit(take_stock("a"), cart("b", "2"))
     assert [type(each) for each in leader.proposals()] == [Take, shop.OrderCommand]
 
 
-def test_a_batch_entry_is_unsupported_at_feature_level_3() -> None:
-    """The entry is rejected before it changes the state."""
+def test_applying_a_batch_before_the_upgrade_to_level_4_raises_and_changes_nothing() -> None:
     state = catalog_state(level=3)
     before = state.digest()
     with pytest.raises(wire.Unsupported, match="OrderBatch"):
@@ -197,7 +198,7 @@ def test_the_number_of_pending_orders_is_bounded() -> None:
     assert len(leader.proposals()) == 1
 
 
-def test_after_losing_leadership_only_unproposed_orders_fail_definitely() -> None:
+def test_a_deposed_leader_rejects_queued_orders_and_reports_proposed_ones_as_unknown() -> None:
     """Waiting orders get NotLeader, proposed orders are unknown, and a new epoch starts clean."""
     leader = Leader()
     leader.submit(take_stock("a"), cart("b", "2"))
@@ -293,7 +294,7 @@ def test_the_limit_on_writes_in_flight_counts_orders_rather_than_entries() -> No
     assert len(leader.proposals()) == 1
 
 
-def test_an_invalidation_names_an_item_once_per_sale() -> None:
+def test_a_batch_lists_an_items_cache_key_once_per_sale_and_the_item_list_key_only_once() -> None:
     """The course designs' cache log has a line per sale, whether sent early or at apply."""
     leader = Leader()
     leader.submit(*(take_stock(key, "1") for key in "abc"))
@@ -321,7 +322,9 @@ def using(item: str) -> shop.EditItems:
 
 
 @pytest.mark.parametrize(("used", "extra"), [("2", []), ("3", [item_key("3")])])
-def test_confirming_a_hold_invalidates_its_items_early(used: str, extra: list[str]) -> None:
+def test_confirming_a_hold_invalidates_the_cache_keys_of_its_items_before_commit(
+    used: str, extra: list[str]
+) -> None:
     """Each item of the hold is named once, even if it is no longer used."""
     leader, confirmation = leader_with_hold()
     leader.ask(using(used))
@@ -334,7 +337,7 @@ def test_confirming_a_hold_invalidates_its_items_early(used: str, extra: list[st
 
 
 @pytest.mark.parametrize(("lasts_ms", "state"), [(0, "confirmed"), (1, "cancelled")])
-def test_a_request_that_may_release_a_hold_is_not_invalidated_early(
+def test_cancelling_a_hold_or_confirming_it_at_expiry_invalidates_no_cache_key_before_commit(
     lasts_ms: int, state: str
 ) -> None:
     """A release may correct the stock of items that are not part of the hold."""
@@ -344,7 +347,7 @@ def test_a_request_that_may_release_a_hold_is_not_invalidated_early(
     assert leader.context.early_keys[-1] == ()
 
 
-def test_the_line_count_of_an_order_includes_the_items_that_it_uses() -> None:
+def test_the_line_count_of_an_order_includes_its_shared_capacity_items() -> None:
     """An unknown order counts as one line."""
     ordering = leader_with_hold()[0].state.ordering
     assert (ordering.line_count(1), ordering.line_count(2)) == (2, 1)

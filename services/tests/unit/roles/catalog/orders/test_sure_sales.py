@@ -12,7 +12,7 @@ from tests.support.in_memory.catalog_data import open_catalog, take_stock
 ITEM = {"item": "1", "title": "T", "topic": "t", "price": 100, "stock": 3}
 
 
-def test_a_purchase_is_invalidated_early_only_if_stock_is_sufficient() -> None:
+def test_a_purchase_invalidates_cache_keys_before_commit_only_if_stock_is_sufficient() -> None:
     """Four purchases compete for the last three units."""
     state = open_catalog(json.dumps({"items": [ITEM], "ledger_chain": ""}))
     service = CatalogService(state)

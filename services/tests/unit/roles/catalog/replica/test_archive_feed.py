@@ -65,7 +65,7 @@ def test_the_archive_lag_grows_without_a_working_archiver():
     assert leader.lag(1_000) == (41, 0, "denied")
 
 
-def test_only_a_confirmed_leader_serves_rows():
+def test_only_a_leader_confirmed_by_a_majority_serves_ledger_rows_to_an_archiver():
     """A stale ledger would look like another history."""
     leader = Leader()
     assert isinstance(leader.report(0, read=fx.UNAVAILABLE), Unavailable)
@@ -74,7 +74,7 @@ def test_only_a_confirmed_leader_serves_rows():
     assert leader.lag() == (None, None, None)
 
 
-def test_a_problem_is_reported_until_its_archiver_recovers_or_disappears():
+def test_the_leader_reports_an_archivers_problem_until_it_recovers_or_stops_reporting():
     """Another archiver that works does not hide the problem."""
     leader = Leader()
     leader.report(3, "denied", archiver="a")
@@ -90,7 +90,7 @@ def test_a_problem_is_reported_until_its_archiver_recovers_or_disappears():
     assert "499" in leader.shown("problem") and len(leader.shown("problem")) < 500
 
 
-def test_archivers_learn_when_an_upload_last_succeeded():
+def test_the_leader_tells_an_archiver_how_long_ago_an_upload_last_succeeded():
     """A failed base backup does not stop the uploads."""
     leader = Leader()
     leader.lag(7_000)
@@ -111,7 +111,7 @@ def test_a_new_leader_starts_without_any_archive_status():
     assert leader.shown("unverified_seconds") == 1
 
 
-def test_each_archiver_failure_is_counted_once(monkeypatch):
+def test_a_leader_counts_an_archiver_failure_once_even_if_it_is_reported_again(monkeypatch):
     """This includes failures that end before their report, and leader changes to and from 0.3.0."""
     first, second, old = Leader(), Leader(), Leader()
 
@@ -135,7 +135,7 @@ def test_each_archiver_failure_is_counted_once(monkeypatch):
 
 
 @pytest.mark.parametrize("shift", [-9_000_000, 9_000_000])
-def test_a_clock_reset_does_not_change_the_archive_lag(shift):
+def test_resetting_the_cluster_clock_does_not_change_the_archive_lag(shift):
     """The time of the last verification moves with the clock."""
     leader = Leader()
     leader.report(2, verified=(checked := leader.clock))

@@ -108,7 +108,7 @@ def catalog(request):
 
 
 @pytest.mark.parametrize("hours", [1, 48, -1])
-def test_a_clock_step_does_not_expire_holds_or_rejections_early(catalog, hours):
+def test_a_wall_clock_jump_does_not_expire_holds_or_stored_rejections_early(catalog, hours):
     """The hold still expires, within 1% of its duration."""
     rejected = catalog.order(("b", 2))
     catalog.wall_error_ms = hours * HOUR_MS
@@ -120,7 +120,7 @@ def test_a_clock_step_does_not_expire_holds_or_rejections_early(catalog, hours):
 
 
 @pytest.mark.parametrize("hours", [1, -1])
-def test_cluster_time_recovers_after_a_clock_step_is_corrected(catalog, hours):
+def test_cluster_time_returns_to_real_time_after_a_wall_clock_jump_is_undone(catalog, hours):
     """Recovery takes about as long as the clocks were wrong."""
     catalog.wall_error_ms = hours * HOUR_MS
     catalog.run(MINUTE_MS)
@@ -129,7 +129,7 @@ def test_cluster_time_recovers_after_a_clock_step_is_corrected(catalog, hours):
     assert -250 <= catalog.error_ms <= 0
 
 
-def test_cluster_time_converges_after_a_lasting_clock_step(catalog):
+def test_cluster_time_gradually_catches_up_with_a_small_lasting_wall_clock_jump(catalog):
     """Until then, the leader reports the difference."""
     catalog.wall_error_ms = 1_500
     catalog.run(1_000)
@@ -139,7 +139,7 @@ def test_cluster_time_converges_after_a_lasting_clock_step(catalog):
     assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(0, abs=0.3)
 
 
-def test_a_suspended_machine_resumes_at_the_right_time(catalog):
+def test_cluster_time_includes_the_hours_for_which_the_machine_was_suspended(catalog):
     """The monotonic clock counts the suspension, so the hold has expired."""
     catalog.now += 8 * HOUR_MS
     catalog.run(5_000)
@@ -147,7 +147,7 @@ def test_a_suspended_machine_resumes_at_the_right_time(catalog):
     assert catalog.open_holds == 0
 
 
-def test_a_long_uptime_does_not_let_a_clock_step_expire_holds(catalog):
+def test_a_wall_clock_jump_does_not_expire_a_hold_early_even_after_a_long_uptime(catalog):
     """Cluster time slews by up to 1%, and 1% of this uptime is more than the step."""
     catalog.now += 200 * HOUR_MS
     catalog.run(5_000)
@@ -157,7 +157,7 @@ def test_a_long_uptime_does_not_let_a_clock_step_expire_holds(catalog):
     assert catalog.open_holds == 1
 
 
-def test_a_new_leader_does_not_adopt_a_clock_step_after_a_failover():
+def test_a_new_leader_does_not_adopt_a_wall_clock_jump_that_it_saw_as_a_follower():
     """The followers saw the clocks before the step."""
     catalog = Catalog(3)
     catalog.order(("a", 1), hold_seconds=60)
@@ -169,7 +169,7 @@ def test_a_new_leader_does_not_adopt_a_clock_step_after_a_failover():
     assert abs(catalog.error_ms) <= 250
 
 
-def test_a_leader_that_started_after_a_clock_step_adopts_the_new_time():
+def test_a_leader_that_restarted_after_a_wall_clock_jump_adopts_the_new_time():
     """To a new process, a step looks like an outage."""
     catalog = Catalog(3)
     catalog.wall_error_ms = HOUR_MS
@@ -181,7 +181,9 @@ def test_a_leader_that_started_after_a_clock_step_adopts_the_new_time():
 
 
 @pytest.mark.parametrize("hours", [48, -48])
-def test_a_clock_reset_removes_the_offset_without_expiring_holds(catalog, hours):
+def test_a_manual_clock_reset_sets_cluster_time_to_the_wall_clock_without_expiring_holds(
+    catalog, hours
+):
     """A later step is slewed again."""
     catalog.wall_error_ms = hours * HOUR_MS
     catalog.reset()
@@ -196,7 +198,7 @@ def test_a_clock_reset_removes_the_offset_without_expiring_holds(catalog, hours)
 
 @pytest.mark.parametrize("hours", [48, -48])
 @pytest.mark.parametrize("history", ["lagged", "restarted", "jumped"])
-def test_a_replica_that_missed_a_clock_reset_leads_with_the_new_time(hours, history):
+def test_a_replica_that_missed_a_manual_clock_reset_uses_the_new_time_once_it_leads(hours, history):
     """It has `jumped` if it adopted the step as a leader, and no other replica learned of that."""
     catalog = Catalog(3)
     catalog.order(("a", 1), hold_seconds=60)
@@ -221,7 +223,9 @@ def test_a_replica_that_missed_a_clock_reset_leads_with_the_new_time(hours, hist
 @pytest.mark.parametrize(
     ("clocks", "hours"), [((9, 1, 1), 1), ((-9, 1, 1), 1), ((1, 2, 3), 0), ((-9, 1), 0)]
 )
-def test_a_clock_reset_needs_a_majority_of_agreeing_clocks(clocks, hours):
+def test_a_manual_clock_reset_changes_cluster_time_only_if_a_majority_of_wall_clocks_agree(
+    clocks, hours
+):
     """The first clock is the leader's. A replica without a clock is down."""
     catalog = Catalog(3)
     catalog.nodes.pop(len(clocks), None)
@@ -239,7 +243,7 @@ def following(request):
 
 
 @pytest.mark.parametrize("minutes", [(10, 60, 0), (480, 540, 480)])
-def test_the_leader_follows_forward_clock_steps_and_their_reversal(minutes):
+def test_auto_clock_reset_adopts_forward_wall_clock_jumps_and_their_reversal_after_a_delay(minutes):
     """A hold keeps its duration through all of the steps."""
     catalog = Catalog(3, follow_clocks=True)
     catalog.order(("a", 1), hold_seconds=60)
@@ -255,7 +259,7 @@ def test_the_leader_follows_forward_clock_steps_and_their_reversal(minutes):
     assert (catalog.open_holds, catalog.logged_resets) == (0, 3)
 
 
-def test_reversing_a_clock_step_never_makes_the_clock_shift_negative(following):
+def test_auto_clock_reset_undoes_a_forward_jump_by_no_more_than_it_had_added(following):
     """Here the clocks end a little behind log time."""
     for error_ms in (HOUR_MS, -5_000):
         following.wall_error_ms = error_ms
@@ -264,7 +268,9 @@ def test_reversing_a_clock_step_never_makes_the_clock_shift_negative(following):
 
 
 @pytest.mark.parametrize("slept_hours", [0, 8])
-def test_a_backward_clock_step_is_reported_and_not_followed(following, slept_hours):
+def test_auto_clock_reset_does_not_adopt_a_backward_jump_and_the_status_reports_the_offset(
+    following, slept_hours
+):
     """Correcting the clock during a restart expires no hold. A laptop's sleep looks like a step
     forward, and does not make a later step back trustworthy."""
     right_ms = following.wall_error_ms = slept_hours * HOUR_MS
@@ -280,7 +286,7 @@ def test_a_backward_clock_step_is_reported_and_not_followed(following, slept_hou
     assert following.open_holds == 1
 
 
-def test_cluster_time_survives_a_boot_in_1970_until_ntp_sets_the_clock(following):
+def test_auto_clock_reset_ignores_a_boot_in_1970_and_adopts_the_time_that_ntp_then_sets(following):
     """Cluster time lacks only the outage, and then catches up."""
     following.restart()
     following.wall_error_ms = -START
@@ -293,7 +299,7 @@ def test_cluster_time_survives_a_boot_in_1970_until_ntp_sets_the_clock(following
 
 
 @pytest.mark.parametrize("forward_hours", [1, 2])
-def test_with_a_negative_clock_shift_the_leader_follows_only_forward_steps(
+def test_after_a_manual_reset_to_an_earlier_time_auto_clock_reset_adopts_only_forward_jumps(
     following, forward_hours
 ):
     """Release 0.6.0 committed such a shift by itself, with the same command as a manual reset."""
@@ -310,7 +316,9 @@ def test_with_a_negative_clock_shift_the_leader_follows_only_forward_steps(
     ("clocks", "hours"),
     [((1, 1), 1), ((1, 0, 0), 0), ((0, -1, 0), 0), ((1, 1, 0), 0), ((1, 1, 2), 0), ((0, -1), 0)],
 )
-def test_the_leader_follows_only_if_all_reachable_clocks_agree(clocks, hours):
+def test_auto_clock_reset_adopts_a_jump_only_if_the_clocks_of_all_reachable_replicas_agree(
+    clocks, hours
+):
     """The first clock is the leader's. A replica without a clock is down."""
     catalog = Catalog(3, follow_clocks=True)
     catalog.nodes.pop(len(clocks), None)
@@ -320,7 +328,7 @@ def test_the_leader_follows_only_if_all_reachable_clocks_agree(clocks, hours):
 
 
 @pytest.mark.parametrize("seconds", [(60, 0, 60), (60, 120, 180), (8, 8, 8)])
-def test_brief_or_small_clock_steps_are_only_slewed(seconds):
+def test_auto_clock_reset_ignores_brief_or_small_wall_clock_jumps(seconds):
     """Each step lasts for 10 s."""
     catalog = Catalog(1, follow_clocks=True)
     for each in seconds:
@@ -329,7 +337,7 @@ def test_brief_or_small_clock_steps_are_only_slewed(seconds):
     assert abs(catalog.error_ms) <= 500
 
 
-def test_a_leader_at_feature_level_6_does_not_follow_clock_steps():
+def test_auto_clock_reset_is_off_until_the_cluster_is_upgraded_beyond_feature_level_6():
     """The release of that level could not read the ledger row."""
     catalog = Catalog(1, level=6, follow_clocks=True)
     catalog.wall_error_ms = HOUR_MS
@@ -338,7 +346,7 @@ def test_a_leader_at_feature_level_6_does_not_follow_clock_steps():
 
 
 @pytest.mark.parametrize("event", ["failover", "manual reset"])
-def test_a_clock_step_is_followed_once_despite_a_failover_or_manual_reset(event):
+def test_a_clock_jump_is_adopted_only_once_if_a_failover_or_manual_reset_precedes_auto_reset(event):
     """The hold stays open."""
     catalog = Catalog(3, follow_clocks=True)
     catalog.order(("a", 1), hold_seconds=60)

@@ -34,7 +34,7 @@ def creation(count):
     return wire.encode(ItemCommand(CreateItems("creation", items), START))
 
 
-def test_every_change_reaches_the_snapshot():
+def test_a_restart_from_an_incremental_snapshot_restores_each_kind_of_change():
     """A stale cached page would lose the change at the next restart."""
     pair, stored = PairedStates(), {}
     for act in (
@@ -62,7 +62,7 @@ def test_every_change_reaches_the_snapshot():
         assert stock == [item.stock for item in inventory.all()]
 
 
-def test_an_order_rewrites_one_page_of_one_snapshot_column():
+def test_the_snapshot_after_a_one_item_order_rewrites_only_one_page_of_item_data():
     """Item descriptions are not written again."""
     pair = PairedStates(50)
     stored = dict(pair.catalog.sections(())[1])
@@ -72,7 +72,7 @@ def test_an_order_rewrites_one_page_of_one_snapshot_column():
     assert [text for name, text in sections if name not in stored] == [",0,2"]
 
 
-def test_restarted_and_running_order_replicas_agree_after_the_upgrade_to_level_3():
+def test_restarted_and_running_order_replicas_have_equal_snapshots_after_a_format_upgrade():
     """Snapshots below level 3 do not keep the order of the items' first sales."""
     pair = PairedStates(level=2)
     for item in "302":
@@ -94,7 +94,7 @@ def test_a_snapshot_with_an_unknown_column_is_rejected(role, key):
         state.check_snapshot(json.dumps(plain))
 
 
-def test_a_large_snapshot_is_written_over_several_steps(monkeypatch):
+def test_a_large_snapshot_is_written_to_disk_in_several_small_parts(monkeypatch):
     """A single large entry triggers the snapshot."""
     monkeypatch.setattr(applier, "SNAPSHOT_CHARACTERS", 1_000)
     state = CatalogState()
@@ -121,7 +121,9 @@ def test_a_large_snapshot_is_written_over_several_steps(monkeypatch):
     ("title", "escaped"), [('\\🎫 "€é" \\u20ac\\€', True), ("書" * 500, False)], ids=["few", "many"]
 )
 @pytest.mark.parametrize("level", [5, 6])
-def test_a_large_snapshot_escapes_rare_wide_characters(monkeypatch, title, escaped, level):
+def test_a_large_snapshot_escapes_non_latin_1_characters_only_if_rare_and_in_the_new_format(
+    monkeypatch, title, escaped, level
+):
     """The JSON document stays the same, and at a released level so does its text."""
     state = CatalogState()
     state.start(data_set([ItemState("a", title, "", 1, 1)], level=level))

@@ -40,7 +40,7 @@ def source(shop):
 
 
 @pytest.mark.parametrize("row", [1, 99], ids=["another row", "no such row"])
-def test_nothing_is_written_after_a_proof_of_a_missing_row(row):
+def test_the_catalog_rejects_all_writes_once_it_learns_that_it_lacks_a_committed_ledger_row(row):
     """This includes rejections, expiries, restocks and clock resets. Reads and retries continue."""
     shop = new_shop(restock=RestockPlan(5, 9, 1000), follow_clocks=True)
     shop.ask(hold := cart(("a", 1), hold_seconds=5))
@@ -67,7 +67,7 @@ def test_nothing_is_written_after_a_proof_of_a_missing_row(row):
     assert shop.states() == ["expired"]
 
 
-def test_a_missing_row_also_stops_sales_at_feature_level_1():
+def test_a_missing_ledger_row_stops_sales_even_in_a_cluster_that_was_never_upgraded():
     """The rule needs no finalized upgrade."""
     shop = new_shop(level=1)
     shop.operate(proof())
@@ -75,21 +75,21 @@ def test_a_missing_row_also_stops_sales_at_feature_level_1():
 
 
 @pytest.mark.parametrize(("group", "stops"), [("group", True), ("replaced", False), ("", False)])
-def test_only_a_proof_from_a_current_group_stops_sales(group, stops):
+def test_a_missing_ledger_row_stops_sales_only_if_reported_by_a_current_replica_group(group, stops):
     """A replica from before a restore or `force-new` belongs to another group."""
     shop = new_shop()
     shop.operate(proof("order-1", group=group))
     assert sells(shop) is not stops
 
 
-def test_a_proof_of_a_row_that_the_ledger_has_is_discarded():
+def test_sales_continue_if_a_row_reported_as_missing_is_in_the_catalogs_ledger():
     """A replica can halt because of log entries that have no ledger rows."""
     shop = new_shop()
     shop.operate(proof(row=1, chain=shop.state.ledger.chain_at(1)))
     assert sells(shop) and not shop.catalog.context.proofs.known
 
 
-def test_a_deposed_leader_does_not_mistake_its_lag_for_missing_rows():
+def test_a_leader_that_no_majority_confirms_does_not_report_missing_ledger_rows():
     """Its linearizable read fails, so it reports nothing that a health verdict would count."""
     shop = new_shop()
     shop.catalog.ask(proof())
@@ -98,7 +98,7 @@ def test_a_deposed_leader_does_not_mistake_its_lag_for_missing_rows():
     assert [each.state for each in shop.catalog.context.proofs.known] == [0]
 
 
-def test_resuming_sales_abandons_only_the_known_missing_rows():
+def test_after_an_operator_resumes_sales_only_a_newly_found_missing_row_stops_them_again():
     """A dry run changes nothing, and the same source does not stop sales again."""
     shop = new_shop()
     shop.operate(proof())
@@ -112,7 +112,7 @@ def test_resuming_sales_abandons_only_the_known_missing_rows():
     assert not sells(shop)
 
 
-def test_the_suggested_recovery_source_is_the_one_with_the_most_rows():
+def test_the_status_names_the_replica_or_archive_with_the_most_rows_to_recover_from():
     """In a tie a replica is preferred, because it also has the idempotency keys of rejections."""
     shop = new_shop()
     for name, row in (("catalog-1", 50), (HISTORY, 60), ("catalog-2", 60)):
@@ -120,7 +120,7 @@ def test_the_suggested_recovery_source_is_the_one_with_the_most_rows():
         assert source(shop) == name
 
 
-def test_a_ledger_mismatch_stops_item_changes_and_cannot_be_overridden():
+def test_diverged_catalog_and_order_ledgers_block_item_changes_and_the_resume_sales_command():
     """The order group would reject every new row."""
     shop = new_shop()
     shop.operate(RegisterOrders("group", 1, 99, "hash"))
@@ -130,7 +130,7 @@ def test_a_ledger_mismatch_stops_item_changes_and_cannot_be_overridden():
     assert sells(shop)
 
 
-def test_a_ledger_mismatch_of_a_replaced_order_group_does_not_stop_sales():
+def test_a_diverged_ledger_from_a_replaced_order_cluster_does_not_stop_sales():
     """The registered group would have no reason to register again."""
     shop = new_shop()
     shop.operate(RegisterOrders("replaced", 1, 99, "hash"))

@@ -15,7 +15,7 @@ SALE = Sale(1, "r", "1", 1, BUY, 100, 1, "chain")
 
 
 @pytest.mark.parametrize("seed", sampled(range(20), 4))
-def test_the_newest_visible_sale_matches_a_linear_search(seed: int) -> None:
+def test_the_lookup_of_the_newest_sale_up_to_a_log_index_matches_a_linear_search(seed: int) -> None:
     """Several sales may share an index, such as index 0 after a restore from a backup."""
     chance, ledger, indexes, index = random.Random(seed), CatalogState().ledger, list[int](), 0
     for number in range(1, chance.randrange(2, 60)):
