@@ -24,7 +24,7 @@ def test_a_new_holder_caches_nothing_and_asks_the_leader_for_a_session() -> None
     assert holder.tick(1, 2) == [(2, Renew("cache-0-x", "", 1))]
 
 
-def test_a_session_offer_without_a_lease_does_not_allow_caching() -> None:
+def test_a_holder_caches_nothing_while_its_session_is_offered_but_no_lease_is_granted() -> None:
     holder = new_holder()
     offer(holder, 0)
     assert holder.session(1) == ""
@@ -62,7 +62,7 @@ def test_a_holder_renews_after_a_third_of_the_lease_and_keeps_its_cache() -> Non
         (12, "", False),
     ],
 )
-def test_a_fill_needs_the_current_session_and_at_least_the_minimum_index(
+def test_a_value_is_cached_only_if_read_in_this_session_and_not_before_its_minimum_log_index(
     index: int, session: str, *, kept: bool
 ) -> None:
     """See PROTOCOL 4.4."""
@@ -71,7 +71,7 @@ def test_a_fill_needs_the_current_session_and_at_least_the_minimum_index(
     assert (holder.get("item:1", 1) is not None) is kept
 
 
-def test_an_invalidation_drops_older_cache_entries_and_rejects_older_fills() -> None:
+def test_an_invalidation_drops_the_keys_cache_entry_and_blocks_caching_of_older_values() -> None:
     """The invalidation's index becomes the key's minimum index."""
     holder = with_lease(new_holder())
     holder.put("item:1", "old", 11, SESSION, 1)
@@ -92,7 +92,7 @@ def test_an_up_to_date_cache_entry_survives_a_late_invalidation() -> None:
     assert holder.get("item:1", 3) == "new"
 
 
-def test_an_invalidation_before_the_grant_is_applied_and_acknowledged() -> None:
+def test_a_holder_applies_and_acknowledges_an_invalidation_that_precedes_its_lease_grant() -> None:
     """The grant may still be in transit."""
     holder = new_holder()
     offer(holder, 0)
@@ -104,7 +104,7 @@ def test_an_invalidation_before_the_grant_is_applied_and_acknowledged() -> None:
     assert holder.put("item:2", "fine", 19, SESSION, 3)
 
 
-def test_evicting_a_per_key_minimum_index_raises_the_global_minimum_index() -> None:
+def test_forgetting_an_invalidated_key_blocks_caching_of_older_values_for_all_keys() -> None:
     holder = with_lease(new_holder(copies=1))
     minimum_indexes = MINIMUM_INDEXES_PER_COPY
     for number in range(minimum_indexes + 1):
@@ -124,7 +124,7 @@ def test_the_least_recently_used_cache_entry_is_evicted_first() -> None:
     assert (holder.get("a", 1), holder.get("b", 1), holder.get("c", 1)) == (1, None, 3)
 
 
-def test_an_older_fill_never_replaces_a_newer_cache_entry() -> None:
+def test_caching_an_older_value_does_not_replace_a_newer_cache_entry() -> None:
     """The fills of two readers may arrive in any order."""
     holder = with_lease(new_holder())
     holder.put("item:1", "new", 15, SESSION, 1)
@@ -166,7 +166,7 @@ def test_a_new_session_offer_during_a_lease_clears_the_cache() -> None:
     assert not holder.put("item:1", "x", 30, "3-0-1", 123)
 
 
-def test_only_the_offer_for_the_newest_request_is_accepted() -> None:
+def test_a_holder_accepts_only_the_session_offer_that_answers_its_latest_request() -> None:
     """Otherwise two offers could replace each other forever."""
     holder = new_holder()
     holder.tick(0, 0)
@@ -220,7 +220,7 @@ def test_closing_a_holder_returns_the_lease_and_stops_serving_the_cache() -> Non
     assert holder.close() == []
 
 
-def test_a_new_session_never_lowers_the_minimum_index() -> None:
+def test_a_new_session_does_not_lower_the_minimum_log_index_of_cacheable_values() -> None:
     holder = with_lease(new_holder(), minimum_index=50)
     holder.disconnected(0)
     with_lease(holder, now=1_000, session="2-0-1", minimum_index=20, epoch=2)
@@ -231,7 +231,7 @@ def test_a_new_session_never_lowers_the_minimum_index() -> None:
     ("before", "after", "epoch"),
     [("a-12-0-1", "b-1-0-1", 1), ("a-1-0-1", "b-1-0-1", 1), ("a-1-0-1", "b-7-2-9", 7)],
 )
-def test_indexes_of_the_old_group_do_not_block_fills_after_a_restore(
+def test_a_holder_caches_values_with_lower_log_indexes_after_the_group_is_restored_from_backup(
     before: str, after: str, epoch: int
 ) -> None:
     """The new group's indexes start again, and messages of the old group may still arrive."""
@@ -254,7 +254,7 @@ def test_indexes_of_the_old_group_do_not_block_fills_after_a_restore(
     assert not holder.put("item:5", "late", 4, after, 1_005)
 
 
-def test_a_lower_epoch_and_index_identify_a_new_group_that_has_no_name() -> None:
+def test_a_holder_treats_a_lower_epoch_and_index_without_a_group_name_as_a_new_group() -> None:
     """Neither value decreases within a group."""
     holder = with_lease(new_holder(), 0, "12-0-1", 50_000, 12)
     holder.disconnected(0)

@@ -12,7 +12,7 @@ from tests.support.in_memory.lease_holder_bench import LEASE, SESSION, new_holde
 # --- what a holder that isn't in a session must not do ---
 
 
-def test_a_new_holder_has_an_empty_status_and_wakes_up_immediately() -> None:
+def test_a_new_holder_reports_no_lease_or_cache_entries_and_its_timer_is_due_at_once() -> None:
     holder = new_holder()
     assert holder.status(0) == {
         "lease": False,
@@ -82,7 +82,7 @@ def test_a_lost_stream_clears_the_lease_and_the_cache() -> None:
     assert holder.get("item:1", LEASE / 3) is None
 
 
-def test_a_rejection_without_a_session_does_not_trigger_an_early_retry() -> None:
+def test_a_holder_without_a_session_does_not_retry_early_when_its_request_is_rejected() -> None:
     """Otherwise requests and rejections would form a busy loop."""
     holder = new_holder()
     holder.tick(0, 0)
@@ -125,7 +125,7 @@ def test_a_renewal_that_arrives_after_expiry_does_not_revive_the_session() -> No
 
 
 @pytest.mark.parametrize(("arrival", "lapses"), [(LEASE - 1, 0), (LEASE, 1)])
-def test_an_offer_counts_as_a_lapse_only_if_the_old_lease_has_expired(
+def test_a_new_session_offer_increments_the_lapse_counter_only_if_the_old_lease_has_expired(
     arrival: float, lapses: int
 ) -> None:
     """Before the expiry, the holder gives up the session voluntarily."""
@@ -147,7 +147,7 @@ def test_the_renewal_interval_follows_the_granted_lease_duration() -> None:
 # --- minimum indexes and copies ---
 
 
-def test_a_grant_does_not_lower_the_minimum_index_of_its_offer() -> None:
+def test_a_lease_grant_does_not_lower_the_minimum_log_index_set_by_the_session_offer() -> None:
     holder = new_holder()
     offer(holder, 0, minimum_index=20)
     assert holder.status(0)["minimum_index"] == 20
@@ -157,14 +157,16 @@ def test_a_grant_does_not_lower_the_minimum_index_of_its_offer() -> None:
 
 
 @pytest.mark.parametrize("session", [SESSION, "a-1-0-1"])
-def test_a_fill_at_index_zero_is_accepted_when_the_minimum_index_is_zero(session: str) -> None:
+def test_a_value_read_at_log_index_zero_is_cached_if_the_minimum_log_index_is_zero(
+    session: str,
+) -> None:
     holder = with_lease(new_holder(), session=session, minimum_index=0)
     assert holder.put("item:1", "x", 0, session, 1)
     holder.receive(0, Invalidate(session, 0, ("item:2",)), 1)
     assert holder.put("item:2", "x", 0, session, 1)
 
 
-def test_a_per_key_minimum_index_is_dropped_once_the_global_index_covers_it() -> None:
+def test_a_holder_forgets_an_invalidation_once_a_new_session_starts_at_its_log_index() -> None:
     """This frees a slot for another key."""
     holder = with_lease(new_holder())
     for number in (0, 1):
@@ -176,7 +178,9 @@ def test_a_per_key_minimum_index_is_dropped_once_the_global_index_covers_it() ->
 
 
 @pytest.mark.parametrize("group", ["", "a-", "my-shop-"])
-def test_per_key_minimum_indexes_survive_a_new_session_only_in_the_same_epoch(group: str) -> None:
+def test_an_invalidation_blocks_older_values_in_a_new_session_only_within_the_same_epoch(
+    group: str,
+) -> None:
     """Another leader may lack the entry that caused the invalidation. Its own minimum index is
     enough, because it covers every write that was ever visible."""
     holder = with_lease(new_holder(), session=f"{group}1-0-1")
@@ -188,7 +192,7 @@ def test_per_key_minimum_indexes_survive_a_new_session_only_in_the_same_epoch(gr
         assert holder.put("item:1", "old", 14, session, now) == (epoch == 2)
 
 
-def test_a_late_invalidation_from_an_older_leader_sets_no_minimum_index() -> None:
+def test_an_older_leaders_late_invalidation_drops_the_value_but_does_not_block_recaching() -> None:
     """Its entry may never have been committed: no read would reach that index for a long time."""
     holder = with_lease(new_holder(), session="a-1-0-1")
     holder.disconnected(0)
@@ -202,7 +206,7 @@ def test_a_late_invalidation_from_an_older_leader_sets_no_minimum_index() -> Non
     assert not holder.put("item:1", "old", 29, session, now), "a newer leader's counts"
 
 
-def test_the_least_recently_updated_per_key_minimum_index_is_evicted_first() -> None:
+def test_a_holder_tracking_too_many_keys_forgets_the_least_recently_invalidated_key() -> None:
     holder = with_lease(new_holder(copies=1))
     for number in range(MINIMUM_INDEXES_PER_COPY):
         holder.receive(0, Invalidate(SESSION, 20 + number, (f"item:{number}",)), 1)

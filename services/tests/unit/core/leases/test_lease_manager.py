@@ -71,7 +71,7 @@ def test_cache_invalidation_runs_in_parallel_with_replication() -> None:
     assert leader.state.visible_index == before + 1
 
 
-def test_a_holder_that_joins_before_the_commit_also_gets_the_invalidation() -> None:
+def test_a_holder_whose_session_starts_while_a_write_is_uncommitted_gets_its_invalidation() -> None:
     """Its session starts at the commit index, so it may cache data that the entry changes."""
     leader = LoneLeader()
     propose(leader)
@@ -87,7 +87,7 @@ def test_a_holder_that_joins_before_the_commit_also_gets_the_invalidation() -> N
     assert leader.state.visible_index == index - 1
 
 
-def test_an_entry_that_changes_keys_outside_its_proposal_violates_an_invariant() -> None:
+def test_a_write_that_changes_keys_not_declared_when_proposed_raises_an_invariant_error() -> None:
     """One acknowledgement would otherwise count for both sets of keys."""
     leader = LoneLeader()
     leader.session("f")
@@ -96,7 +96,7 @@ def test_an_entry_that_changes_keys_outside_its_proposal_violates_an_invariant()
         leader.step(fx.Persisted(), after=1.0)
 
 
-def test_an_entry_may_change_fewer_keys_than_its_proposal() -> None:
+def test_a_write_that_changes_fewer_keys_than_declared_needs_no_second_invalidation() -> None:
     """A batch with a rejected order needs no second invalidation, but still awaits the first."""
     leader = LoneLeader()
     session = leader.session("f")

@@ -79,7 +79,7 @@ def test_a_returned_lease_no_longer_delays_writes() -> None:
     assert leader.state.visible_index == index
 
 
-def test_a_new_session_has_the_commit_index_as_its_minimum_index() -> None:
+def test_a_new_session_tells_the_holder_to_cache_nothing_older_than_the_commit_index() -> None:
     """A new session does not delay earlier writes."""
     leader = LoneLeader()
     leader.write()
@@ -98,7 +98,9 @@ def test_a_new_session_has_the_commit_index_as_its_minimum_index() -> None:
 
 
 @pytest.mark.parametrize("held", [60.0, 0.0])
-def test_after_a_transfer_the_new_leader_waits_for_the_inherited_leases(held: float) -> None:
+def test_after_a_leadership_transfer_writes_stay_invisible_until_the_old_leaders_leases_expire(
+    held: float,
+) -> None:
     """It adds a safety margin. Until then, the visible index stays at the transferred value."""
     leader = LoneLeader()
     leader.write()
@@ -114,14 +116,14 @@ def test_after_a_transfer_the_new_leader_waits_for_the_inherited_leases(held: fl
     assert leader.state.visible_index == applied
 
 
-def test_a_transferred_visible_index_is_capped_at_the_applied_index() -> None:
+def test_after_a_leadership_transfer_only_writes_that_the_new_leader_applied_are_visible() -> None:
     """The old leader may be ahead."""
     leader = LoneLeader()
     leader.leases.begin(m.TimeoutNow(leader.state.epoch, leader.state.applied + 5, (("f", 50.0),)))
     assert leader.state.visible_index == leader.state.applied
 
 
-def test_without_a_lease_table_a_new_leader_waits_for_a_full_lease() -> None:
+def test_a_new_leader_unaware_of_earlier_leases_keeps_writes_invisible_for_a_full_lease() -> None:
     """Its visible index starts at 0, because it does not know what the previous leader has
     shown."""
     leader = LoneLeader()
@@ -153,7 +155,7 @@ def test_the_lease_table_lists_every_active_lease_with_its_remaining_time() -> N
     assert sorted(dict(leader.leases.table())) == ["f", "old"]
 
 
-def test_a_new_session_replaces_an_inherited_lease() -> None:
+def test_a_new_leader_stops_waiting_for_an_old_lease_once_its_holder_starts_a_new_session() -> None:
     """The holder dropped its cache entries when it accepted the offer."""
     leader = LoneLeader()
     leader.write()

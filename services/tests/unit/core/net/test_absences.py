@@ -120,7 +120,9 @@ def test_a_wrong_secret_is_reported_as_a_failed_handshake(resolver, warnings):
             expect(Absence.REJECTED, warnings)
 
 
-def test_an_unreachable_frontend_is_not_reported_as_a_problem(resolver, warnings):
+def test_an_unreachable_frontend_causes_no_warning_and_is_not_named_as_a_reason_for_unreadiness(
+    resolver, warnings
+):
     """An autoscaler may not have started that frontend."""
     with dialling("frontend"):
         eventually(lambda: absences.current() and resolver.lookups > 8, "a lasting absence")
@@ -136,7 +138,7 @@ def test_an_unreachable_frontend_is_not_reported_as_a_problem(resolver, warnings
         ((Absence.UNRESOLVED, Absence.REFUSED), False),
     ],
 )
-def test_the_warning_about_a_late_pod_is_delayed_while_dns_works(
+def test_the_warning_about_an_unresolved_peer_is_delayed_if_another_peers_name_resolves(
     warnings, monkeypatch, causes, early
 ):
     """A name that resolves shows that DNS works. None stands for a connected peer."""

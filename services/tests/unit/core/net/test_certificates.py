@@ -141,7 +141,7 @@ def test_replaced_certificates_are_used_without_a_restart(
 
 
 @pytest.mark.parametrize("steps", [("", "accept", "prefer"), ("accept", "prefer", "require")])
-def test_peers_at_nearby_steps_of_a_tls_migration_connect_in_both_directions(
+def test_peers_at_most_two_steps_apart_in_enabling_tls_connect_in_both_directions(
     authority, steps, caplog
 ):
     """A rollback may skip a step. Peers that connected only one way would lose their leader."""

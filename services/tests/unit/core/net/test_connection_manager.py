@@ -41,7 +41,7 @@ def pair(
         yield listener, connections
 
 
-def test_a_call_returns_the_response_and_the_timings_of_all_tiers() -> None:
+def test_a_call_returns_the_response_and_the_time_spent_in_each_service() -> None:
     """The responding role's own time is added under its name."""
     with pair(echo) as (listener, connections):
         with logs.traced("trace-1"):
@@ -204,7 +204,7 @@ def test_each_role_dials_only_the_peers_that_it_needs() -> None:
     assert dialled["frontend"] == catalog | order | {("cache", 0)}
 
 
-def test_vitals_are_not_sent_to_a_release_that_does_not_know_them() -> None:
+def test_latency_reports_are_not_sent_to_a_peer_whose_message_version_is_too_old() -> None:
     """Such a release would close the stream, for example after a rollback."""
     vitals = Vitals("frontend", 0, 0.0, ())
     with pair(None) as (listener, connections):

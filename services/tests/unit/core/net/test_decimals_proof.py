@@ -29,7 +29,7 @@ def connect(acceptor, connector):
 
 
 @pytest.mark.parametrize("other", [YEN, ROTATING, RELEASED])
-def test_a_store_without_decimals_connects_during_a_secret_rotation_or_an_upgrade(other):
+def test_a_peer_with_zero_price_decimals_connects_during_a_secret_rotation_or_an_upgrade(other):
     """Release 0.3.0 does not state its number of decimal places."""
     connect(YEN, other)
     connect(other, YEN)
@@ -38,7 +38,7 @@ def test_a_store_without_decimals_connects_during_a_secret_rotation_or_an_upgrad
 @pytest.mark.parametrize(
     ("other", "reason"), [(EURO, "PRICE_DECIMALS"), (Credentials((b"other",)), "secret")]
 )
-def test_a_handshake_error_tells_wrong_decimals_from_a_wrong_secret(other, reason):
+def test_a_handshake_error_says_whether_the_price_decimals_or_the_secrets_differ(other, reason):
     """Either side may have the wrong value."""
     for sides in ((YEN, other), (other, YEN)):
         with pytest.raises(FrameError, match=reason):

@@ -66,7 +66,7 @@ def linked(version: int = 6) -> Iterator[Link]:
         replica.close()
 
 
-def test_a_disk_delay_is_listed_and_does_not_affect_network_links() -> None:
+def test_an_injected_disk_delay_is_listed_as_a_fault_and_does_not_delay_messages() -> None:
     """Both a delay of zero and `clear` remove it."""
     table = FaultTable("catalog-0")
     for remove in (table.clear, lambda: table.set_from_json({"disk_delay_ms": 0})):
@@ -104,8 +104,7 @@ def test_a_replica_rejects_a_delay_above_the_maximum() -> None:
         assert link.ask(SlowDisk(1)) == DiskAndLinkFaults("catalog", 0, (), 1)
 
 
-def test_an_older_frontend_gets_only_records_that_it_knows() -> None:
-    """It can still heal the disk."""
+def test_an_older_frontend_gets_fault_reports_without_the_disk_delay_but_can_clear_it() -> None:
     with linked(version=5) as link:
         link.table.slow_disk(400)
         assert link.report() == link.ask(ChangeFaults(())) == FaultsInForce("catalog", 0, ())

@@ -58,7 +58,9 @@ def received(sock: FakeSocket, version: int = gathering.BATCH_VERSION) -> list[o
 
 
 @pytest.mark.parametrize(("version", "frame_count"), [(7, 1), (6, len(CALLS))])
-def test_calls_share_a_frame_only_if_the_peer_supports_it(version: int, frame_count: int) -> None:
+def test_calls_are_batched_into_one_frame_only_if_the_peers_message_version_supports_it(
+    version: int, frame_count: int
+) -> None:
     """Both a current and an older peer receive all calls in order."""
     sock = FakeSocket()
     stream = stream_on(sock, version)
@@ -77,7 +79,7 @@ def test_records_other_than_calls_are_written_without_delay() -> None:
         assert len(sock.writes) == 1
 
 
-def test_an_event_loop_flushes_once_per_iteration() -> None:
+def test_batched_calls_are_written_to_each_peer_once_per_event_loop_iteration() -> None:
     """The first call of each iteration schedules one flush for all peers."""
     sockets = [FakeSocket(), FakeSocket()]
     peers = [stream_on(sock) for sock in sockets]
@@ -101,7 +103,7 @@ def test_the_size_of_a_shared_frame_is_bounded() -> None:
     assert list(bodies) == [large, small + b"\n" + small, small, large]
 
 
-def test_a_call_on_a_closed_stream_is_definitely_unsent() -> None:
+def test_sending_a_batched_call_on_a_closed_stream_fails_at_once_and_writes_nothing() -> None:
     """The caller is told at once, and the flush writes nothing."""
     sock = FakeSocket()
     stream = stream_on(sock)
@@ -111,7 +113,9 @@ def test_a_call_on_a_closed_stream_is_definitely_unsent() -> None:
     assert not sock.writes
 
 
-def test_a_call_to_a_full_queue_is_definitely_unsent(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sending_a_batched_call_fails_at_once_if_the_send_queue_is_full(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """The caller can try another replica instead of waiting for its deadline."""
     sock = FakeSocket()
     monkeypatch.setattr(sock, "send_now", lambda _: 0)

@@ -121,7 +121,7 @@ def test_a_crashed_leader_is_replaced_by_the_next_replica() -> None:
         eventually(change(replicas[1], 2), "a change")
 
 
-def test_a_holder_gets_a_grant_from_the_leader_over_the_memory_network() -> None:
+def test_the_leader_answers_a_caches_lease_request_over_the_in_memory_network() -> None:
     with group() as (network, replicas):
         assert eventually(change(replicas[0], 3), "the leader is open")
         renew = Renew("cache-0-a", "", 5.0)

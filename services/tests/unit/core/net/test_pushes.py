@@ -69,7 +69,7 @@ def test_the_catalog_pushes_over_the_stream_that_the_order_replica_opened() -> N
 
 
 @pytest.mark.parametrize("sender", [FRONTEND, Peer("cache", 0)], ids=str)
-def test_only_replicas_can_push_messages(sender: Peer) -> None:
+def test_the_catalog_drops_messages_pushed_by_a_frontend_or_a_cache(sender: Peer) -> None:
     """The same message from another role is counted and dropped."""
     delivered: list[object] = []
     catalog = transport(CATALOG, {"catalog": {}}, delivered)

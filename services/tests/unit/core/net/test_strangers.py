@@ -274,11 +274,11 @@ NASTY = (
 
 
 @pytest.mark.parametrize("words", NASTY, ids=lambda words: str(words[:40]))
-def test_a_malformed_introduction_is_rejected_without_a_crash(words: str | bytes) -> None:
+def test_a_malformed_handshake_message_is_rejected_without_a_crash(words: str | bytes) -> None:
     assert accepts(framed(words)) == "refused"
 
 
-def test_the_server_accepts_a_peer_after_malformed_introductions(
+def test_the_server_still_accepts_a_peer_after_malformed_handshake_messages(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     fallen: list[object] = []
@@ -315,7 +315,7 @@ json_values = st.recursive(
 
 @pytest.mark.acceptance
 @given(st.lists(json_values, max_size=6))
-def test_an_introduction_with_arbitrary_json_fields_is_rejected(fields: list[object]) -> None:
+def test_a_handshake_message_with_arbitrary_json_fields_is_rejected(fields: list[object]) -> None:
     assert accepts(framed(json.dumps(["Introduction", *fields])[:4_000])) == "refused"
 
 

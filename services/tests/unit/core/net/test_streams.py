@@ -70,7 +70,7 @@ def test_a_stream_carries_records_in_both_directions() -> None:
         eventually(lambda: listener.changes[-1] == ("frontend-0", False), "the end")
 
 
-def test_input_from_before_a_long_pause_is_discarded(monkeypatch):
+def test_a_server_paused_for_too_long_closes_the_stream_and_discards_unread_input(monkeypatch):
     """A request would count its deadline from now, however long it has been in the socket."""
     clock = ManualClock()
     monkeypatch.setattr(streams, "SYSTEM", clock)
@@ -222,7 +222,7 @@ def test_a_version_offer_altered_in_transit_is_rejected(newest: int) -> None:
         assert listener.changes == []
 
 
-def test_a_connector_logs_when_another_replica_answers_at_the_address(
+def test_a_connector_logs_the_peers_name_if_an_unexpected_replica_answers_at_the_address(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     """This reveals settings that point to the wrong replica."""

@@ -119,7 +119,7 @@ def test_a_follower_rejects_messages_of_a_deposed_leader_with_the_newer_epoch() 
     assert wired.state(1).epoch == 3
 
 
-def test_a_stale_epoch_message_deposes_a_leader_only_if_its_epoch_is_newer() -> None:
+def test_a_leader_told_that_its_epoch_is_stale_steps_down_only_if_given_a_newer_epoch() -> None:
     wired = Wired()
     wired.deliver(1, 0, m.StaleEpoch(wired.state(0).epoch))
     assert leaders(wired.group) == 0
@@ -202,7 +202,7 @@ def test_a_leader_steps_down_on_a_heartbeat_from_a_newer_leader() -> None:
     assert (leaders(wired.group), wired.state(0).known_leader) == (-1, 1)
 
 
-def test_a_follower_awaits_its_disk_write_only_if_it_lags_or_the_voters_are_changing() -> None:
+def test_a_follower_handles_a_finished_disk_write_at_once_only_if_behind_or_voters_change() -> None:
     wired = Wired()
     waits = {
         process.replica: process.core.waits_for_disk()
@@ -228,7 +228,7 @@ def answer_of(wired: Wired, replica: int, **changed: Any) -> fx.Received:
     return fx.Received(m.Envelope(state.group, replica, incarnation, replace(answer, **changed)))
 
 
-def test_a_leader_handles_an_acknowledgement_at_once_only_if_it_can_make_progress() -> None:
+def test_a_leader_defers_handling_a_followers_acknowledgement_only_if_it_changes_nothing() -> None:
     """The leader's own write commits nothing, and the second follower's acknowledgement is
     redundant."""
     wired = Wired()
@@ -269,7 +269,7 @@ def heartbeat_of(wired, replica, arrived=math.inf):
     return fx.Received(envelope, arrived)
 
 
-def test_handling_of_a_followers_heartbeat_is_deferred_only_in_a_steady_group():
+def test_a_known_followers_heartbeat_is_handled_lazily_except_during_shutdown_or_leader_loss():
     """Campaigns and leadership transfers depend on these heartbeats."""
     wired = Wired()
     leader, follower = (wired.group._processes[each].core for each in (0, 1))
@@ -283,7 +283,7 @@ def test_handling_of_a_followers_heartbeat_is_deferred_only_in_a_steady_group():
         assert core.awaits(heartbeat)
 
 
-def test_a_peers_timeout_counts_from_the_arrival_of_a_deferred_heartbeat():
+def test_a_peers_failure_timeout_counts_from_when_its_heartbeat_arrived_not_when_it_was_handled():
     """Otherwise a dead peer would delay campaigns for longer."""
     wired = Wired()
     core = wired.group._processes[1].core
@@ -295,7 +295,9 @@ def test_a_peers_timeout_counts_from_the_arrival_of_a_deferred_heartbeat():
 
 
 @pytest.mark.parametrize(("elapsed", "sent"), [(0.5, False), (0.9, True)])
-def test_a_nearly_due_heartbeat_is_sent_together_with_a_read_round(elapsed, sent):
+def test_a_leader_sends_a_nearly_due_heartbeat_early_with_the_quorum_check_for_a_read(
+    elapsed, sent
+):
     """The followers then wake up only once."""
     core = Wired().group._processes[0].core
     replica, interval_ms = core.replica, core.replica.settings.heartbeat_interval_ms
@@ -336,7 +338,7 @@ def test_a_replica_ignores_a_leaders_heartbeat_after_voting_in_a_newer_epoch() -
     assert wired.state(2).known_leader == -1
 
 
-def test_a_peer_counts_as_steady_only_if_caught_up_and_not_shutting_down() -> None:
+def test_a_peer_qualifies_for_failback_only_while_caught_up_and_not_shutting_down() -> None:
     """Otherwise the leadership would be transferred to the peer too early."""
     wired = Wired()
     heartbeat = status.heartbeat(wired.state(1), 0)
@@ -382,7 +384,7 @@ def test_a_replica_follows_a_new_leader_whose_first_message_reports_deleted_entr
     assert (wired.state(1).epoch, wired.state(1).known_leader) == (3, 2)
 
 
-def test_a_peer_is_no_longer_steady_after_a_silence_of_more_than_a_timeout() -> None:
+def test_a_peers_wait_for_failback_restarts_after_a_silence_of_more_than_a_timeout() -> None:
     wired = Wired()
     state, heartbeat = wired.state(0), status.heartbeat(wired.state(1), 0)
     now = wired.group.now
@@ -433,7 +435,7 @@ def test_a_candidate_delays_its_next_campaign_if_its_source_has_compacted_needed
     assert begun in wired.group.play(["run 300"])
 
 
-def test_a_former_leader_does_not_open_for_requests_when_its_no_op_index_is_applied() -> None:
+def test_a_former_leader_does_not_start_serving_when_it_applies_the_index_of_its_no_op() -> None:
     wired = Wired()
     wired.state(1).noop_index = wired.state(1).log.last_index + 1
     lines = wired.group.play(["propose 0 word", "run 200"])

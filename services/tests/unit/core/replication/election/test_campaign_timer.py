@@ -23,7 +23,9 @@ def timer(own: int, policy: Policy | None = None) -> tuple[Parts, CampaignTimer]
 
 
 @pytest.mark.parametrize("own", [0, 1, 2])
-def test_each_preferred_voter_delays_a_campaign_by_a_quarter_of_the_timeout(own: int) -> None:
+def test_a_replica_delays_its_campaign_by_a_quarter_timeout_per_higher_priority_voter(
+    own: int,
+) -> None:
     """The delay starts at once after a proven death, and after the timeout if the leader is
     silent."""
     parts, due = timer(own)
@@ -44,7 +46,7 @@ def test_a_leaders_heartbeat_restarts_the_election_timeout() -> None:
     assert due.due() == 300.0 + TIMEOUT
 
 
-def test_unheard_voters_count_as_alive_for_one_timeout_after_startup() -> None:
+def test_a_starting_replica_assumes_for_one_timeout_that_silent_voters_are_alive() -> None:
     """When all replicas restart, the smallest id then campaigns first, whichever starts first."""
     parts, due = timer(2)
     for peer in parts.replica.peers.values():
@@ -83,7 +85,7 @@ def test_winning_an_election_resets_the_campaign_backoff() -> None:
     assert due.due() == 0.0
 
 
-def test_a_nomination_lasts_two_timeouts_and_applies_only_to_the_nominee() -> None:
+def test_a_frontends_leader_nomination_lasts_two_timeouts_and_applies_only_to_the_nominee() -> None:
     """A nomination also ends when a newer leader begins."""
     parts, due = timer(1)
     due.nominated(Nominated(1, 3))

@@ -142,7 +142,7 @@ def test_raft_grants_pre_votes_and_votes_only_for_up_to_date_logs() -> None:
         assert vote_of(parts) is granted
 
 
-def test_a_nomination_is_rejected_and_logged_in_primary_backup_mode() -> None:
+def test_a_frontends_leader_nomination_is_rejected_and_logged_in_primary_backup_mode() -> None:
     """This mode elects its leader without the frontends."""
     parts = Parts(0)
     assert election(parts).on_nominated(fx.Nominated(0, 0)) is None
@@ -164,7 +164,7 @@ def test_a_nominated_replica_campaigns_as_soon_as_the_leader_is_dead() -> None:
     assert part.tick() == ev.CampaignDue()
 
 
-def test_other_replicas_give_a_nominated_replica_a_head_start() -> None:
+def test_a_replica_delays_its_campaign_if_a_frontend_nominated_another_replica_as_leader() -> None:
     """They wait for two heartbeats, plus a quarter of the timeout per rank."""
     parts = Parts(0)
     parts.follow(2)
@@ -175,7 +175,7 @@ def test_other_replicas_give_a_nominated_replica_a_head_start() -> None:
     assert part.wake_at() == 300.0
 
 
-def test_a_stale_nomination_or_a_nomination_of_an_unfit_replica_is_rejected() -> None:
+def test_a_replica_rejects_its_nomination_for_an_old_epoch_or_while_it_is_shutting_down() -> None:
     """A replica is unfit if it lacks entries, is shutting down or is not a voter."""
     parts = Parts(0)
     parts.follow(1, epoch=5)
@@ -242,7 +242,7 @@ def test_lost_connections_trigger_only_one_leader_probe_at_a_time() -> None:
     assert parts.outbox.effects.probe == [1, 1]
 
 
-def test_a_pre_candidate_yields_only_to_a_preferred_peer_whose_pre_vote_it_grants() -> None:
+def test_a_replica_abandons_its_pre_vote_only_if_it_grants_one_to_a_higher_priority_peer() -> None:
     for epoch, goes_on in ((1, True), (9, False)):
         parts = Parts(1)
         parts.writer.vote(1, 1)
@@ -277,7 +277,7 @@ def test_a_campaign_fails_after_the_longer_of_half_a_timeout_and_three_heartbeat
         assert part.tick() == ev.CampaignFailed()
 
 
-def test_votes_are_recounted_when_the_synced_log_is_persisted() -> None:
+def test_a_candidate_that_fetched_missing_entries_wins_only_after_persisting_them() -> None:
     """A leader counts its whole log as stored on its own disk. The candidate gets one timeout for
     the write."""
     parts = Parts(0)
@@ -308,7 +308,7 @@ def test_a_learner_rejects_its_own_nomination() -> None:
     assert parts.outbox.effects.events[0].detail.endswith("it is no voter")
 
 
-def test_a_nomination_of_the_current_leader_triggers_no_probe() -> None:
+def test_a_follower_does_not_probe_its_leader_when_a_frontend_nominates_that_leader() -> None:
     """The nomination shows that the frontend can reach the leader."""
     parts = Parts(0)
     parts.follow(2)

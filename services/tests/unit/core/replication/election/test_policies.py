@@ -34,7 +34,7 @@ def view(replica: int, attempts: int = 0, *, goes_last: bool = False) -> Campaig
     )
 
 
-def test_the_configurable_modes_and_the_policies_match() -> None:
+def test_the_configurable_modes_are_exactly_the_modes_with_an_election_policy() -> None:
     assert set(POLICIES) == set(MODES)
 
 

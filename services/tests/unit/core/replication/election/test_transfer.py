@@ -38,7 +38,7 @@ def leader(own: int, **settings: object) -> tuple[Parts, LeadershipTransfer]:
     return parts, transfer(parts)
 
 
-def test_a_leader_fails_back_to_a_preferred_replica_that_has_been_steady() -> None:
+def test_a_leader_fails_back_once_a_higher_priority_replica_stays_caught_up_long_enough() -> None:
     """The replica must be steady for two seconds. Each recently lost leadership after the first
     doubles that time."""
     parts, part = leader(1)
@@ -87,7 +87,7 @@ def test_a_transfer_waits_for_pending_proposals_and_for_the_target_to_catch_up()
 @pytest.mark.parametrize(
     ("won", "holds"), [(ev.Won(2, 1), True), (ev.Won(2, 0), False), (ev.Won(4, 1), False)]
 )
-def test_a_transferred_lease_table_is_valid_only_for_the_next_epoch(
+def test_a_new_leader_uses_the_old_leaders_lease_list_only_if_the_transfer_directly_elected_it(
     won: ev.Won, holds: bool
 ) -> None:
     """The old leader may have granted other leases since."""
@@ -118,7 +118,7 @@ def test_a_transfer_request_is_ignored_if_stale_or_sent_to_a_learner() -> None:
     assert part.on_timeout_now(parts.peer(0), m.TimeoutNow(3, 0, ())) is None
 
 
-def test_lost_leaderships_stop_delaying_failback_after_ten_minutes() -> None:
+def test_a_replicas_past_losses_of_leadership_stop_delaying_failback_after_ten_minutes() -> None:
     parts, part = leader(1)
     for _ in range(3):
         part.leader_changed(0, transferred=False)
@@ -172,7 +172,7 @@ def test_the_failback_delay_stops_doubling_after_eight_lost_leaderships() -> Non
         assert part.tick() == event
 
 
-def test_a_leader_without_a_successor_checks_again_after_a_quarter_heartbeat() -> None:
+def test_a_leader_that_is_shutting_down_rechecks_for_a_successor_in_a_quarter_heartbeat() -> None:
     parts, part = leader(0)
     assert part.wake_at() == math.inf
     parts.replica.shutting_down = True

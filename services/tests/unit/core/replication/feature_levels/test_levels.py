@@ -52,7 +52,7 @@ def leader():
     return parts
 
 
-def test_the_version_fence_rises_when_the_level_entry_is_appended_not_committed(leader):
+def test_the_journal_format_is_upgraded_as_soon_as_a_new_feature_level_is_appended(leader):
     """An old release that restarts on either journal must not see the entry."""
     assert ask(leader, UPGRADED) == m.LevelChecked((), ())
     follower = Parts(1)
@@ -63,7 +63,7 @@ def test_the_version_fence_rises_when_the_level_entry_is_appended_not_committed(
         assert (persist.fence, each.replica.fence, each.replica.level) == (2, 2, 1)
 
 
-def test_outdated_disconnected_or_silent_processes_block_a_level_raise(leader):
+def test_the_feature_level_is_not_raised_while_a_process_is_outdated_disconnected_or_silent(leader):
     """The response names these processes, and nothing is appended."""
     assert ask(leader, UPGRADED | {"cache-0": 1}) == m.LevelChecked(("cache-0",), ())
     assert ask(leader, {"catalog-1": 2}) == m.LevelChecked((), ("catalog-2",))
@@ -82,7 +82,7 @@ def test_a_level_request_writes_nothing_in_a_dry_run_or_at_a_follower(leader):
 @pytest.mark.parametrize(
     ("kind", "data"), [(CatalogState, data_set(ITEMS)), (OrderState, "")], ids=["catalog", "order"]
 )
-def test_the_feature_level_is_part_of_the_snapshot_digest_and_backup(kind, data):
+def test_the_feature_level_changes_the_state_digest_and_survives_backup_and_restore(kind, data):
     """Only level 1 has the backup version that b93e8d8 accepts."""
     state, digests = kind(), set()
     journal = MemoryJournal(lambda: "one")
@@ -104,7 +104,7 @@ def test_the_feature_level_is_part_of_the_snapshot_digest_and_backup(kind, data)
 
 @pytest.mark.parametrize("bootstrap_bytes", [0, 65_536])
 @pytest.mark.parametrize(("level", "version"), [(1, 7), (2, 8), (3, 9)])
-def test_the_first_transaction_sets_the_journal_format_for_the_feature_level(
+def test_a_new_journal_is_written_in_the_format_version_of_the_initial_feature_level(
     tmp_path, level, version, bootstrap_bytes
 ):
     """This holds for a data set inside or beside the bootstrap entry."""
@@ -121,7 +121,7 @@ def test_the_first_transaction_sets_the_journal_format_for_the_feature_level(
     journal.close()
 
 
-def test_a_feature_is_rejected_until_the_level_is_raised(monkeypatch):
+def test_a_request_for_a_new_feature_gets_409_until_the_feature_level_is_raised(monkeypatch):
     """The error names the command that enables the feature."""
     monkeypatch.setattr(AskDigest, "min_level", 2)
     state, settings = CatalogState(), CoreSettings("catalog", 0, (0,), data=data_set(ITEMS))

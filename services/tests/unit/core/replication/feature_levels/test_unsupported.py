@@ -134,7 +134,7 @@ def test_a_state_machine_rejects_initial_data_with_an_unknown_key_and_names_the_
 
 
 @pytest.mark.parametrize("row", [row_of(4, RENTED), row_of(4, SECOND)[:-1] + ",7]"])
-def test_the_ledger_reports_a_transferred_row_of_a_newer_release_as_unsupported_not_corrupt(row):
+def test_the_ledger_reports_a_sale_in_a_newer_releases_format_as_unsupported_not_corrupt(row):
     """A ValueError would make the receiver retry forever."""
     with pytest.raises(Unsupported, match="sale 2"):
         keys_of_rows(row_of(3, FIRST), [row])
@@ -207,7 +207,7 @@ def test_the_catalog_service_proposes_no_restock_when_cluster_time_is_out_of_ran
     assert not replica.context.proposed
 
 
-def test_the_order_sequencer_rejects_a_sale_with_an_unknown_side_and_buffers_nothing():
+def test_an_order_replica_rejects_a_catalog_sale_that_is_neither_buy_nor_sell_and_buffers_nothing():
     """The sale has a valid hash, so it comes from a newer catalog."""
     sequencer = SaleSequencer(1, FIRST.chain)
     with pytest.raises(Unsupported, match="rent"):

@@ -27,7 +27,7 @@ class Pair:
         return self.a.round_trip_ms(B, self.now)
 
 
-def test_the_round_trip_excludes_the_time_that_the_peer_held_the_echo():
+def test_the_round_trip_time_excludes_the_time_that_the_peer_waited_before_replying():
     """The peer holds the echo for almost 250 ms."""
     assert Pair().exchange(there=3.0, back=8.0) == 11.0
 
@@ -50,7 +50,7 @@ def test_a_link_that_loses_only_outgoing_messages_is_unreachable():
     assert pair.exchange() == 10.0
 
 
-def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo():
+def test_a_peer_heard_again_after_a_silence_counts_as_reachable_before_a_round_trip_completes():
     """A restarted replica must not have to wait for a round trip."""
     pair = Pair()
     pair.exchange()
@@ -60,7 +60,7 @@ def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo(
     assert pair.exchange(there=None) == 10.0
 
 
-def test_an_echo_meant_for_a_previous_process_is_not_measured():
+def test_a_restarted_process_measures_no_round_trip_from_a_reply_to_its_previous_run():
     """The previous process had a different clock."""
     pair = Pair()
     pair.exchange()

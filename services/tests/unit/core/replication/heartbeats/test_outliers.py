@@ -16,7 +16,7 @@ from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE
         ((UNREACHABLE, UNREACHABLE), None),
     ],
 )
-def test_a_replica_is_impaired_only_if_much_slower_than_another_for_long_enough(
+def test_a_replica_is_marked_impaired_only_if_it_stays_slow_and_much_slower_than_another(
     costs_ms, impaired_after_ms
 ):
     """The fastest replica is never impaired."""
@@ -29,7 +29,7 @@ def test_a_replica_is_impaired_only_if_much_slower_than_another_for_long_enough(
     assert outliers.impaired <= {0}
 
 
-def test_one_good_measurement_restarts_the_impairment_timer():
+def test_one_fast_measurement_restarts_the_wait_before_a_slow_replica_is_marked_impaired():
     """Intermittent stalls do not add up."""
     outliers = Outliers(1_000.0)
     for now, cost_ms in ((0, 400.0), (2_500, 2.0), (3_000, 400.0), (5_500, 400.0)):

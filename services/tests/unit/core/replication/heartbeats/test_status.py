@@ -9,7 +9,7 @@ from emporium._core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 
-def test_a_follower_serves_only_with_a_verified_log_and_a_recently_heard_leader() -> None:
+def test_a_follower_reports_serving_only_if_its_log_matches_a_recently_heard_leader() -> None:
     parts = Parts(1)
     parts.follow(0)
     assert not status(parts.replica)["serving"]
@@ -33,7 +33,7 @@ def test_only_live_voters_count_towards_reaching_a_majority() -> None:
     assert not heartbeat(parts.replica, 0).reaches_majority
 
 
-def test_a_replica_reports_outside_only_if_its_id_is_not_in_the_voter_set() -> None:
+def test_a_replica_reports_being_outside_the_group_only_if_no_voter_has_its_id() -> None:
     """A voter that lost its disk is not outside, and neither is a replica without a group."""
     parts = Parts(2)
     parts.replica.incarnation = "new"
@@ -76,7 +76,7 @@ def test_a_leader_serves_only_after_its_no_op_is_applied() -> None:
         assert (shown["serving"], shown["caught_up"], shown["leading"]) == (open_,) * 3
 
 
-def test_the_known_leader_is_a_recently_heard_peer_that_is_not_transferring() -> None:
+def test_a_follower_reports_no_leader_if_its_leader_is_silent_transferring_or_itself() -> None:
     parts = Parts(1)
     parts.follow(0)
     for now, known in ((400.0, 0), (401.0, -1)):

@@ -80,7 +80,7 @@ def test_compaction_keeps_fewer_entries_when_their_commands_are_long(
     assert (parts.replica.log.base_index, parts.replica.log.last_index) == (base, 10)
 
 
-def test_entries_with_many_rows_trigger_a_snapshot_earlier() -> None:
+def test_a_snapshot_is_taken_once_the_applied_entries_have_added_enough_table_rows() -> None:
     """A restart must recreate all rows after the snapshot."""
     parts, taken = Parts(0, snapshot_rows=6), []
     applier = Applier(parts.replica, parts.outbox, Several())
@@ -164,7 +164,7 @@ def test_a_snapshot_writes_only_the_sections_that_are_not_on_disk_yet() -> None:
     assert parts.outbox.persist().sections == {"3": "word 3", "4": "word 4", "5": "word 5"}
 
 
-def test_rows_are_written_in_batches_and_flushed_with_a_snapshot() -> None:
+def test_state_machine_rows_are_written_to_disk_in_full_batches_or_with_a_snapshot() -> None:
     """Rows are read from memory until they are on disk."""
     parts, words = Parts(0, snapshot_entries=ROWS_A_WRITE + 3), Words()
     applier, written = Applier(parts.replica, parts.outbox, words), []
@@ -215,7 +215,7 @@ class Logged(Words):
         return Outcome(super().apply(index, command).fact, activity=(index,))
 
 
-def test_replayed_entries_are_not_written_to_the_activity_log_again() -> None:
+def test_entries_replayed_after_a_restart_are_not_reported_as_new_activity() -> None:
     parts = Parts(0)
     parts.log(1, 1, 1)
     parts.replica.replayed, parts.replica.commit, parts.replica.durable = 3, 4, 4
@@ -256,7 +256,7 @@ def test_a_restart_restores_the_snapshot_and_the_entries_from_the_journal(
     assert replica.voters.ids == (0,)
 
 
-def test_a_snapshot_forgets_all_membership_changes_except_the_newest() -> None:
+def test_taking_a_snapshot_drops_all_but_the_newest_change_from_the_membership_history() -> None:
     """Peers may not know the newest change yet."""
     parts, words = Parts(0), Words()
     parts.writer.append(m.ADD, addition(3, "i3"))

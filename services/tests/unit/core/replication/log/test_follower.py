@@ -171,7 +171,7 @@ def test_a_restarted_follower_logs_the_range_of_missed_entries_once() -> None:
             assert (missed.leader, missed.first, missed.last) == (0, 4, 4)
 
 
-def test_a_followers_visible_index_tracks_the_leader_and_never_decreases() -> None:
+def test_a_follower_adopts_the_leaders_index_of_visible_writes_but_never_lowers_it() -> None:
     """Lease holders have already invalidated older cache entries."""
     parts, part = following(1, 1)
     for visible, expected in ((2, 2), (3, 3), (1, 3)):
@@ -203,7 +203,7 @@ class Backlogged:
         return [each for _, each in self.parts.take_sent() if isinstance(each, m.Appended)]
 
 
-def test_a_backlogged_follower_holds_new_entries_but_still_acknowledges_rounds() -> None:
+def test_a_follower_behind_on_applying_buffers_new_entries_but_still_answers_the_leader() -> None:
     """No append is rejected. The held entries are stored together, long before the backlog ends."""
     follower, echo = Backlogged(), m.Appended(2, accepted=True, match=200, round=3)
     for after, count in ((200, 3), (203, 2), (205, 0)):
@@ -222,7 +222,7 @@ def test_a_backlogged_follower_rejects_an_append_with_a_gap_at_once() -> None:
     assert Backlogged().send(250, 1) == [m.Appended(2, accepted=False, match=200, round=3)]
 
 
-def test_a_backlogged_follower_holds_at_most_one_window_of_appends() -> None:
+def test_a_follower_behind_on_applying_buffers_appends_only_up_to_the_in_flight_limit() -> None:
     """A resent append replaces its earlier copy."""
     follower = Backlogged()
     follower.send(199, 2)
@@ -234,7 +234,7 @@ def test_a_backlogged_follower_holds_at_most_one_window_of_appends() -> None:
 
 
 @pytest.mark.parametrize("new_leader", [False, True])
-def test_held_entries_are_dropped_in_a_newer_epoch(new_leader: bool) -> None:
+def test_a_follower_drops_its_buffered_entries_when_a_newer_epoch_begins(new_leader: bool) -> None:
     """The old leader could otherwise commit an entry that its successor lacks."""
     follower = Backlogged()
     follower.send(200, 1)
@@ -244,7 +244,7 @@ def test_held_entries_are_dropped_in_a_newer_epoch(new_leader: bool) -> None:
     assert (follower.apply(199), follower.replica.log.last_index) == ([], 200)
 
 
-def test_a_held_append_from_a_conflicting_history_halts_the_replica() -> None:
+def test_a_follower_halts_if_a_buffered_append_comes_from_a_conflicting_log_history() -> None:
     """The replica halts instead of crashing, because a crashing process would never rejoin."""
     follower = Backlogged()
     follower.leaders = Parts(0).log(1, *[2] * 298)

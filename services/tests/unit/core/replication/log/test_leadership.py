@@ -61,7 +61,7 @@ def test_a_leader_without_a_majority_steps_down_after_a_timeout() -> None:
 
 
 @pytest.mark.parametrize(("stood_until", "leads"), [(1250.0, True), (1251.0, False)])
-def test_a_stalled_leader_gets_one_extra_timeout_before_it_steps_down(
+def test_a_briefly_paused_leader_gets_one_extra_timeout_to_reach_a_majority_before_stepping_down(
     stood_until: float,
     leads: bool,
 ) -> None:

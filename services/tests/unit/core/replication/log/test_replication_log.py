@@ -92,7 +92,7 @@ def test_first_of_epoch_returns_the_first_kept_index_of_an_entrys_epoch() -> Non
     assert log.first_of_epoch(5) == 4
 
 
-def test_runs_lists_the_first_kept_index_of_each_recent_epoch() -> None:
+def test_the_log_lists_its_most_recent_epochs_each_with_its_first_uncompacted_index() -> None:
     log = filled(1, 1, 2, 4, 4)
     assert log.runs(9) == ((1, 1), (3, 2), (4, 4))
     assert log.runs(2) == ((3, 2), (4, 4))

@@ -36,7 +36,7 @@ def test_a_follower_with_a_rolled_back_disk_halts(settings):
     assert group.halted == {1: UNTRUSTED_JOURNAL}
 
 
-def test_a_rolled_back_follower_does_not_count_towards_the_leaders_majority():
+def test_a_leader_steps_down_if_its_only_live_follower_restarts_from_an_older_disk_copy():
     group = formed()
     group.play(["copy 1"])
     sell(group, "a", 3)
@@ -59,7 +59,9 @@ def test_a_follower_that_only_lags_is_not_halted(settings):
 @pytest.mark.parametrize("settings", sampled([COMPACTING, "", "mode=raft"]))
 @pytest.mark.parametrize("elections", [0, 1, 2], ids=["later epoch", "same epoch", "earlier epoch"])
 @pytest.mark.parametrize(("lost", "resold"), [(1, 0), (1, 20), (20, 0), (20, 1), (20, 40)])
-def test_committed_entries_survive_a_majority_that_forgot_them(settings, elections, lost, resold):
+def test_no_replica_deletes_committed_entries_when_a_disk_rollback_leaves_a_majority_without_them(
+    settings, elections, lost, resold
+):
     """One side halts, and no replica deletes an entry, whichever side leads."""
     group = formed(settings)
     group.play(["copy 1", "crash 2", "run 3000"])
@@ -77,7 +79,9 @@ def test_committed_entries_survive_a_majority_that_forgot_them(settings, electio
 
 
 @pytest.mark.parametrize("lost", [1, 2, 20])
-def test_an_intact_candidate_halts_instead_of_campaigning_forever(lost):
+def test_a_candidate_halts_if_a_disk_rollback_made_the_other_replicas_lose_its_committed_entries(
+    lost,
+):
     """After all replicas restart, the candidate syncs from a log that has a later epoch but is not
     longer."""
     group = formed()
@@ -114,7 +118,9 @@ def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
 
 
 @pytest.mark.parametrize("settings", ["", "mode=raft"])
-def test_a_new_leader_learns_the_proofs_of_lost_rows_from_its_voters(settings, monkeypatch):
+def test_a_new_leader_learns_from_its_voters_that_committed_data_is_known_to_be_missing(
+    settings, monkeypatch
+):
     """This holds even if the replica was down and all proofs sent with heartbeats are lost."""
     group, proof = formed(settings), RowProof("g", "w", "catalog-1", 7, "hash", MISSING)
     first = group.leader
@@ -134,7 +140,7 @@ def test_a_new_leader_learns_the_proofs_of_lost_rows_from_its_voters(settings, m
     assert group._processes[first].core.proofs.known == (proof,)
 
 
-def test_a_stale_replica_does_not_revive_a_row_proof_that_an_operator_abandoned():
+def test_a_stale_replica_does_not_undo_an_operators_decision_to_abandon_missing_data():
     group = formed()
     cores = [each.core for each in group._processes]
     for core, state in zip(cores, (ABANDONED, MISSING), strict=False):

@@ -66,7 +66,9 @@ def test_entries_for_a_voter_are_not_deferred_because_a_learner_acknowledges_fir
 
 
 @pytest.mark.parametrize("waiting", ["read", "round", "transfer", "backlog"])
-def test_entries_are_not_deferred_during_a_read_round_transfer_or_backlog(waiting):
+def test_entries_are_sent_at_once_during_reads_or_a_leadership_transfer_or_if_many_are_waiting(
+    waiting,
+):
     leader = Leader()
     if waiting == "read":
         leader.parts.tracker.progress(2).wants_reads = 0.0

@@ -45,7 +45,7 @@ def leader(*clocks: int, stamp: int = 0) -> tuple[Parts, StampedTime]:
     return parts, time
 
 
-def test_a_new_leader_continues_cluster_time_from_the_newest_known_stamp() -> None:
+def test_a_new_leader_continues_from_the_newest_timestamp_if_all_wall_clocks_are_behind() -> None:
     """All wall clocks are behind. The leader assumes that its monotonic clock may run 1% fast."""
     parts, time = leader(1_000, 1_000, 1_000, stamp=5_000)
     assert time.now() == 5_000
@@ -136,7 +136,7 @@ class LoneCatalog:
         return decided[0].outcome if decided else None
 
 
-def test_a_wall_clock_jump_neither_expires_stored_rejections_nor_changes_deadlines() -> None:
+def test_a_wall_clock_jump_neither_expires_stored_order_rejections_nor_shifts_deadlines() -> None:
     catalog = LoneCatalog()
     assert isinstance(catalog.take("refused", "no such item", 60_000), TakeRefused)
     for ahead_ms in (2 * DAY_MS, 0, -2 * DAY_MS):
@@ -148,7 +148,7 @@ def test_a_wall_clock_jump_neither_expires_stored_rejections_nor_changes_deadlin
     assert isinstance(catalog.take("late", "1", 10_000), TakeFenced)
 
 
-def test_cluster_time_adopts_a_jump_of_the_wall_clocks_gradually() -> None:
+def test_timestamps_follow_a_forward_jump_of_most_wall_clocks_only_gradually() -> None:
     """The leader cannot tell whether the clocks were behind before or are ahead now."""
     parts, time = leader(1_000, 1_000, 1_000)
     assert time.now() == 1_000
@@ -163,7 +163,9 @@ def test_cluster_time_adopts_a_jump_of_the_wall_clocks_gradually() -> None:
 
 
 @pytest.mark.parametrize("clocks", [(9_000, 1_000), (1_000, 9_000)])
-def test_a_late_voters_clock_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -> None:
+def test_timestamps_catch_up_at_once_when_a_third_voter_confirms_the_later_of_two_clocks(
+    clocks: tuple[int, int],
+) -> None:
     """After an outage, the leader at first knows only one correct clock."""
     parts = Parts(0)
     time = StampedTime(parts.replica, Words())
@@ -175,7 +177,7 @@ def test_a_late_voters_clock_outvotes_a_clock_that_is_behind(clocks: tuple[int, 
 
 
 @pytest.mark.parametrize(("first", "expected"), [(9_000, 9_000), (1_000, 1_000)])
-def test_a_clock_jump_is_adopted_at_once_only_if_the_first_majority_had_that_time(
+def test_timestamps_follow_a_leaders_clock_jump_at_once_only_if_a_peer_already_had_that_time(
     first: int, expected: int
 ) -> None:
     """The leader's clock jumps to 9,000. That is a correction only if replica 1 already had this

@@ -37,7 +37,7 @@ def test_only_a_voter_within_one_batch_of_the_leaders_log_can_take_over() -> Non
     assert not parts.tracker.within_batch(1)
 
 
-def test_a_confirmed_round_counts_from_the_time_it_was_sent() -> None:
+def test_leadership_counts_as_confirmed_from_when_the_acknowledged_heartbeat_was_sent() -> None:
     """Confirming a round also confirms all earlier rounds."""
     rounds = Rounds()
     rounds.begin(10.0)

@@ -110,7 +110,7 @@ def test_one_replica_of_another_edition_blocks_group_formation_until_corrected()
     assert all(" voter " in line for line in group.play(["status"]))
 
 
-def test_a_joining_replica_fetches_the_state_only_if_it_lacks_the_groups_data_set() -> None:
+def test_a_joining_replica_fetches_the_state_only_if_it_lacks_the_groups_initial_data() -> None:
     settings = replace(own_settings(), data='{"items": []}', bootstrap_bytes=1)
     shown = m.ShowBootstrapEntry(bootstrap_entry(settings, VOTERS))
     for data, expected in (

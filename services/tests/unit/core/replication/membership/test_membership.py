@@ -72,7 +72,7 @@ def reason(answer: object) -> str:
     return answer.reason
 
 
-def test_a_caught_up_learner_replaces_its_own_lost_incarnation_as_voter() -> None:
+def test_a_replica_that_lost_its_disk_replaces_its_old_voter_identity_after_catching_up() -> None:
     """This happens once, and only after a majority has confirmed the leader since the learner
     appeared."""
     parts, part = leading()
@@ -189,7 +189,7 @@ def test_a_voter_that_was_never_seen_counts_as_dead() -> None:
 
 
 @pytest.mark.parametrize(("replica", "voter", "echoing"), [(2, False, (2, 3)), (3, True, (3,))])
-def test_a_membership_change_needs_a_fresh_round_from_a_majority_of_the_new_voters(
+def test_a_membership_change_is_rejected_unless_a_majority_of_the_new_voters_answers_the_leader(
     replica, voter, echoing
 ):
     """Replica 1 acknowledged earlier rounds and still seems alive, but it has just died."""
@@ -204,7 +204,7 @@ def test_a_membership_change_needs_a_fresh_round_from_a_majority_of_the_new_vote
     assert parts.replica.log.last_index == 2
 
 
-def test_an_unconfirmed_membership_change_blocks_others_and_fails_on_step_down():
+def test_a_membership_change_awaiting_a_quorum_check_blocks_others_and_fails_on_step_down():
     parts, part = leading()
     request(parts, part, 2, voter=False)
     request(parts, part, 1, voter=False)

@@ -32,7 +32,7 @@ def restarted(size: int, voted_for: fx.VotedFor) -> Core:
     return core
 
 
-def test_a_follower_in_a_group_of_three_commits_a_stored_voter_replacement() -> None:
+def test_a_restarted_follower_in_a_group_of_three_commits_a_voter_replacement_on_its_disk() -> None:
     """A follower that has the entry knows that the leader has it too, even after a restart."""
     core = restarted(3, fx.VotedFor(1, 0))
     assert core.replica.commit == core.replica.applied == 3
@@ -49,7 +49,7 @@ def test_a_follower_in_a_group_of_three_commits_a_stored_voter_replacement() -> 
         (5, fx.VotedFor(1, 0), "two of five are no majority"),
     ],
 )
-def test_a_voter_replacement_is_not_committed_unless_known_to_be_on_a_majority(
+def test_a_restarted_replica_leaves_a_voter_replacement_uncommitted_if_a_majority_may_lack_it(
     size: int, voted_for: fx.VotedFor, why: str
 ) -> None:
     """Until it is committed, neither the old nor the new incarnation counts as a voter."""

@@ -168,7 +168,7 @@ def test_majorities_intersect_through_every_sequence_of_three_membership_changes
     assert sequences > 2_000
 
 
-def test_a_majority_reaches_index_zero_if_too_few_indexes_are_known() -> None:
+def test_the_majority_match_index_is_zero_if_fewer_than_a_majority_of_indexes_are_known() -> None:
     assert [reached_by_majority(known, 2) for known in ([], [5], [5, 7], [9, 5, 7])] == [0, 0, 5, 7]
 
 

@@ -26,7 +26,7 @@ def at_leader(**settings: object) -> tuple[Parts, Reads]:
     return parts, reads(parts)
 
 
-def test_a_linearizable_read_waits_for_a_round_sent_after_its_arrival() -> None:
+def test_a_linearizable_read_waits_for_a_quorum_check_that_starts_after_it_arrives() -> None:
     """The acknowledgement of a round in flight may be older than another leader's writes."""
     parts, part = at_leader()
     parts.rounds.want()
@@ -72,7 +72,7 @@ def test_a_read_index_from_an_older_epoch_is_ignored() -> None:
     assert not parts.outbox.answering
 
 
-def test_a_leader_sends_a_follower_its_read_index_after_a_confirmed_round() -> None:
+def test_a_leader_answers_a_followers_read_index_request_after_a_quorum_check() -> None:
     """The index is the commit index at the request's arrival. From then on, that follower gets each
     new commit index at once."""
     parts, part = at_leader()
@@ -93,7 +93,7 @@ def test_pending_reads_fail_when_the_leader_steps_down() -> None:
     assert parts.outbox.take_answers() == [fx.Answer("r", fx.NOT_LEADER)]
 
 
-def test_local_reads_are_served_at_once_and_primary_reads_only_by_the_leader() -> None:
+def test_a_leader_serves_local_and_primary_reads_but_a_follower_rejects_primary_reads() -> None:
     _, part = at_leader()
     follower = Parts(1)
     for level, where, status in (
@@ -105,7 +105,7 @@ def test_local_reads_are_served_at_once_and_primary_reads_only_by_the_leader() -
         assert where.outbox.take_answers() == [fx.Answer("r", status, 1)]
 
 
-def test_a_leader_with_a_lease_serves_reads_without_a_round() -> None:
+def test_a_leader_serves_linearizable_reads_without_a_quorum_check_until_its_lease_ends() -> None:
     """The lease counts from the time at which the confirmed round was sent."""
     parts, part = at_leader(lease_ms=200.0)
     parts.rounds.want()
@@ -122,7 +122,9 @@ def test_a_leader_with_a_lease_serves_reads_without_a_round() -> None:
 
 
 @pytest.mark.parametrize("why", ["transferring", "not open", "not applied", "round"])
-def test_a_read_waits_despite_a_lease_when_the_lease_is_unsafe_or_disabled(why: str) -> None:
+def test_a_leader_with_a_lease_delays_a_read_if_transferring_behind_or_lease_reads_are_off(
+    why: str,
+) -> None:
     """After a transfer, the next leader does not wait for the lease. Before the no-op, the leader's
     state may be stale. Committed entries must be applied first. Users may also choose not to trust
     clocks."""

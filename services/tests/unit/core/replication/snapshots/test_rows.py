@@ -63,7 +63,7 @@ def filled() -> tuple[Rows, list[str]]:
     return rows, ["disk 1", "disk 2", "3", "4", "5", "6"]
 
 
-def test_rows_in_memory_and_on_disk_are_found_by_number_key_and_page() -> None:
+def test_rows_are_read_by_number_key_or_range_whether_in_memory_or_on_disk() -> None:
     rows, texts = filled()
     assert (rows.length, rows.waiting) == (6, 2)
     for number, text in enumerate(texts, 1):
@@ -92,7 +92,7 @@ def test_a_row_leaves_memory_only_when_it_is_on_disk() -> None:
     assert not rows.waiting
 
 
-def test_rows_on_disk_beyond_the_states_length_are_hidden() -> None:
+def test_lookups_ignore_rows_on_disk_that_the_state_machine_has_not_reached_yet() -> None:
     """Such rows are left over from a crash. A replica that fetches the state continues after
     them."""
     rows = Rows(Table(5), keys_of)
@@ -131,7 +131,7 @@ def test_replayed_rows_are_written_only_if_they_differ_from_the_disk() -> None:
     assert rows.waiting == 0
 
 
-def test_a_cached_key_miss_ends_when_the_row_is_added() -> None:
+def test_a_key_cached_as_missing_is_found_once_its_row_is_added() -> None:
     """A new key is looked up twice before its row exists, and the table is queried only once."""
     table = Table(3)  # one more than the state has, after a crash
     rows = Rows(table, keys_of)

@@ -37,7 +37,7 @@ def head(parts: Parts, index: int, offset: int, data: str, total: int = 10) -> m
     return m.StatePart(group, 2, (), index, 1, f"chain {index}", (), 2, offset, total, data)
 
 
-def test_a_receiver_persists_its_own_rows_before_it_fetches_the_rest() -> None:
+def test_a_receiver_persists_its_existing_table_rows_and_requests_only_later_rows() -> None:
     parts, _, _ = receiver("a", "b")
     assert [row.text for row in parts.outbox.persist().rows] == ["1 a", "2 b"]
     fetch = m.FetchState(parts.replica.group, 2, digest_of("2 b"), 0, 0)
@@ -94,7 +94,7 @@ def test_a_receiver_requests_the_next_rows_before_it_checks_the_current_page() -
     assert [row.text for row in parts.outbox.persist().rows] == ["3 c", "4 d"]
 
 
-def test_the_status_shows_the_missing_rows_until_the_source_falls_silent() -> None:
+def test_a_receivers_status_counts_the_rows_left_to_fetch_until_the_source_falls_silent() -> None:
     parts, _, part = receiver("a", "b")
     assert status(parts.replica)["missing_rows"] == 0
     page = replace(head(parts, 0, 0, "", total=0), rows=("3 c", "4 d"), length=9)
@@ -134,7 +134,7 @@ def test_a_receiver_accepts_only_requested_parts_from_its_source_and_group() -> 
     assert parts.take_sent() == [(0, fetch)], "the next time it begins anew"
 
 
-def test_a_replica_that_has_joined_a_group_ignores_a_bootstrap_state() -> None:
+def test_a_replica_ignores_a_state_that_it_requested_for_joining_if_it_has_already_joined() -> None:
     """Installing the state would reset the replica's log."""
     parts, machine = Parts(1), Words()
     part = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, machine))
@@ -172,7 +172,7 @@ def asked(parts: Parts) -> list[int]:
 
 
 @pytest.mark.parametrize(("length", "expected"), [(9, [4, 0]), (3, [4, 3, 0]), (0, [4, 0])])
-def test_a_receiver_refetches_conflicting_leftover_rows_beyond_its_own_state(
+def test_a_receiver_requests_rows_again_if_leftover_rows_on_its_disk_differ_from_the_sources(
     length: int, expected: list[int]
 ) -> None:
     """The rows are left over from another group. The receiver at once requests the rows after its

@@ -210,7 +210,7 @@ def test_a_state_transfer_switches_to_another_source_when_its_source_crashes() -
     assert all(" voter " in line for line in group.status())
 
 
-def test_a_lagging_source_does_not_cause_rows_to_be_sent_twice() -> None:
+def test_rows_are_not_sent_twice_if_the_source_restarts_during_a_state_transfer() -> None:
     """The source has restarted, and does not know yet that its newest rows are committed."""
     group = formed(batch_rows=4)
     group._settings["data"] = ""
@@ -300,7 +300,9 @@ class SlowSource(WordGroup):
 
 
 @pytest.mark.parametrize("kept_by_new_leader", [2, 1_000])
-def test_a_follower_does_not_wait_for_a_slow_former_leader(kept_by_new_leader) -> None:
+def test_a_follower_fetching_state_from_a_slow_former_leader_catches_up_from_the_new_leader(
+    kept_by_new_leader,
+) -> None:
     """The new leader sends its state, or the entries if it still has them."""
     group = SlowSource(keep_entries=kept_by_new_leader)
     group.play(["quiet", "start 1"])
