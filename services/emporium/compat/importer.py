@@ -14,6 +14,7 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 from importlib.machinery import ModuleSpec, SourceFileLoader
+from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
@@ -129,6 +130,10 @@ class _MovedPackageLoader(_AliasLoader):
     def get_resource_reader(self, _name: str) -> Any:
         """Give `importlib.resources` the files of the current package."""
         return self._loader.get_resource_reader(self._name)
+
+    def get_data(self, path: str) -> bytes:
+        """Read a file for `pkgutil.get_data`."""
+        return Path(path).read_bytes()
 
 
 def _add_fallback(module: ModuleType, sources: Sequence[str]) -> None:

@@ -2,6 +2,7 @@
 
 import importlib
 import importlib.util
+import pkgutil
 from importlib import resources
 from unittest import mock
 
@@ -59,6 +60,7 @@ def test_a_patch_through_an_old_package_reaches_the_current_package():
 def test_an_old_package_has_the_current_data_files():
     assert (resources.files("emporium.editions.bookstore") / "openapi.yaml").is_file()
     assert (resources.files("emporium.frontend.ui") / "page/index.html").is_file()
+    assert b"<html" in pkgutil.get_data("emporium.frontend.ui", "page/index.html")
 
 
 @pytest.mark.parametrize(
