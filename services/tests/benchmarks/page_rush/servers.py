@@ -8,20 +8,18 @@ import shutil
 import socket
 import sys
 import tempfile
-import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
-import psutil
-
-from emporium._lab.bench.baselines.rivals import background
+from emporium._lab.bench.children import running, wait_until
+from emporium._lab.bench.systems_under_test import environment
 from emporium._tools.local.errors import LocalError
 
 HOST: Final = "127.0.0.1"
-POLL_S, START_S = 0.05, 120.0
+START_S: Final = 120.0
 NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
 # Debian's default settings, with the connection limits from docs/selling/nginx.md.
@@ -39,16 +37,16 @@ http {
 @contextmanager
 def serving(address: int | str, *command: str, **settings: str) -> Iterator[int]:
     """Run a server, and yield its pid once it listens on `address` (a port or a Unix socket)."""
-    is_port, deadline = isinstance(address, int), time.monotonic() + START_S
-    with background(*command, **settings) as pid:
-        while True:
-            with socket.socket(socket.AF_INET if is_port else socket.AF_UNIX) as probe:
-                if probe.connect_ex((HOST, address) if is_port else str(address)) == 0:
-                    break
-            if psutil.Process(pid).status() == psutil.STATUS_ZOMBIE or time.monotonic() > deadline:
-                raise LocalError(f"this server did not start: {' '.join(command)}")
-            time.sleep(POLL_S)
-        yield pid
+    error = LocalError(f"this server did not start: {' '.join(command)}")
+    with running(command, env=environment() | settings) as process:
+        wait_until(lambda: _listens(address), START_S, error, process)
+        yield process.pid
+
+
+def _listens(address: int | str) -> bool:
+    is_port = isinstance(address, int)
+    with socket.socket(socket.AF_INET if is_port else socket.AF_UNIX) as probe:
+        return probe.connect_ex((HOST, address) if is_port else str(address)) == 0
 
 
 @contextmanager
