@@ -1,1 +1,1 @@
-"""The `emporium` command line. `main.py` runs it, and `_commands/` has the subcommands."""
+"""The `emporium` command line. `main.py` runs it, and `commands/` has the subcommands."""

@@ -6,7 +6,8 @@
     command     the loop, a process for each fault, and the report
     accepted    faults that change nothing that a promise is about, each with its reason
 
-`make mutants ROOM=replication SAMPLE=200`. Why not a tool from the shelf: mutmut leaves decorated
-functions alone (every property, here), has no sample and no list of reasons; cosmic-ray writes each
-fault into the working copy and starts a new process for it, which costs more than the tests.
+`make mutants PACKAGE=replication SAMPLE=200`. Why not a tool from the shelf: mutmut leaves
+decorated functions alone (every property, here), has no sample and no list of reasons; cosmic-ray
+writes each fault into the working copy and starts a new process for it, which costs more than the
+tests.
 """

@@ -1,4 +1,4 @@
-"""`python -m tests.mutants ROOM [--sample N|all] [--seed S]`, run in services/."""
+"""`python -m tests.mutants PACKAGE [--sample N|all] [--seed S]`, run in services/."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`python -m tests.mutants ROOM [--sample N|all] [--seed S] [--part TEXT]`, run in services/.
+"""`python -m tests.mutants PACKAGE [--sample N|all] [--seed S] [--part TEXT]`, run in services/.
 
 Each fault is tried in a process of its own, forked from one that has loaded everything. It meets
 the witnesses that run its statement, until one of them sees it: the quickest first, and those that

@@ -68,7 +68,7 @@ class Submission:
             time.sleep(TIME_WAIT_S)
             run = self._run_copy(seed)
         self.exhausted |= not (run.started or self._first_stock)
-        self._excuse_inherited_data(run)
+        self._discount_failures_on_inherited_data(run)
         plain = report.to_plain(run)
         if self.rules:
             plain["rules"] = report.one_line(self.rules.path.absolute())
@@ -106,7 +106,7 @@ class Submission:
         self.interrupted, self.file_error = run.interrupted, run.file_error
         self.exhausted |= run.late
 
-    def _excuse_inherited_data(self, run: Run) -> None:
+    def _discount_failures_on_inherited_data(self, run: Run) -> None:
         """Turn failures into "not checked" if the initial stock differs from the first run's. The
         store may then keep its data outside the copied directory, where the kills of an earlier run
         may have corrupted it."""

@@ -27,11 +27,11 @@ class BucketIndex:
     """The records of the backups under one prefix."""
 
     def __init__(
-        self, s3: Any, bucket: str, prefix: str, scratch: Path, say: Callable[[str], object]
+        self, s3: Any, bucket: str, prefix: str, scratch: Path, report: Callable[[str], object]
     ) -> None:
         """`s3` is a `backup_job.Bucket`. `scratch` is a directory with room for one backup."""
         self._s3, self._bucket, self._prefix = s3, bucket, prefix
-        self._scratch, self._say = scratch, say
+        self._scratch, self._report = scratch, report
         self._records: dict[str, list[str]] = {}  # keys, by the name of their backup
 
     def record(self, name: str, size: int, end: Position | None) -> None:
@@ -43,7 +43,7 @@ class BucketIndex:
             empty.touch()
             self._s3.upload_file(str(empty), self._bucket, key)
         except Exception as error:  # noqa: BLE001 - boto3's errors have no common base class
-            self._say(f"cannot write {key}: {error}")
+            self._report(f"cannot write {key}: {error}")
         else:
             self._records.setdefault(name, []).append(key)
 
@@ -79,7 +79,7 @@ class BucketIndex:
         try:
             self._s3.download_file(self._bucket, self._prefix + name, str(path))
         except Exception as error:  # noqa: BLE001 - boto3's errors have no common base class
-            self._say(f"cannot download {name}: {error}")
+            self._report(f"cannot download {name}: {error}")
             return None
         end = read_position(path)
         path.unlink()

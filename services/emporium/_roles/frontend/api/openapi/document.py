@@ -1,6 +1,6 @@
 """Assembles the frontend's OpenAPI document. The edition adds its own routes from a YAML file.
 
-Schemas are generated from the structs in `_bodies/`. `test_contract.py` compares the document with
+Schemas are generated from the structs in `bodies/`. `test_contract.py` compares the document with
 the app's routes, and `tests/support/contract.py` validates the responses in the tests against it.
 """
 
