@@ -167,7 +167,7 @@ def test_all_frontends_report_downtime_while_a_purchase_waits_at_one_of_them() -
     assert second.observer.gap_seconds() == {"gap_seconds": 0.0, "longest_gap_seconds": 2.0}
 
 
-def test_the_combined_verdict_sums_lost_purchases_and_has_the_time_of_the_oldest_check() -> None:
+def test_merging_the_frontends_self_checks_sums_lost_purchases_and_keeps_the_oldest_time() -> None:
     """Each frontend checks only the purchases that it acknowledged. Until its first check, its
     start time counts as the time of its check."""
     world = World(0, 1, 2)

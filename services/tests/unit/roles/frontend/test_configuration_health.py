@@ -41,7 +41,7 @@ def run(shop, monkeypatch):
     return run
 
 
-def test_voters_without_an_address_are_reported_only_if_they_are_not_running(run):
+def test_health_reports_a_voter_with_no_known_address_only_if_it_is_not_running(run):
     """A running voter that only this frontend does not know yet is not a problem."""
     assert run(200, FIVE, FIVE) == run(5, FIVE) == []
     assert run(10, FIVE) == [("voter_without_address", f"order-{each}") for each in (3, 4)]
@@ -55,7 +55,7 @@ def test_a_voter_is_reported_as_down_only_after_a_long_absence(run):
     assert run(200, THREE, caught_up=False) == []
 
 
-def test_a_learner_is_reported_only_after_it_has_been_caught_up_for_a_long_time(run):
+def test_health_reports_a_caught_up_replica_that_stays_a_non_voter_for_a_long_time(run):
     """Catching up and rolling restarts are normal, but a later restart must not hide the
     problem."""
     assert run(200, (0, 1), caught_up=False) == []
@@ -66,7 +66,9 @@ def test_a_learner_is_reported_only_after_it_has_been_caught_up_for_a_long_time(
     assert run(1, THREE) == []
 
 
-def test_a_failed_reload_is_reported_without_its_cause(run, shop, monkeypatch):
+def test_health_reports_a_failed_token_file_reload_without_revealing_the_error_text(
+    run, shop, monkeypatch
+):
     """The cause may be confidential, and anyone can read the health report."""
     monkeypatch.setattr(watched_files, "problems", lambda: {"tokens": "alice", "intact": ""})
     assert ("reload_failed", "order-1") in run(1, THREE)

@@ -78,7 +78,7 @@ def test_a_tie_reports_both_replicas_as_diverged_until_a_third_decides(group):
     assert group.diverged_at(7, 7, 6) == [0]
 
 
-def test_older_checkpoints_and_timeouts_do_not_clear_a_reported_divergence(group):
+def test_a_diverged_replica_stays_reported_while_it_lags_or_does_not_respond(group):
     """Otherwise the alert's waiting period would restart."""
     assert group.diverged_at(40, 40, 40) == []
     group.corrupt(2)
@@ -107,7 +107,9 @@ def test_a_restored_group_is_not_compared_with_its_predecessor(group):
 
 
 @pytest.mark.parametrize("corrupt", [[], [2]])
-def test_a_replica_of_an_older_release_is_compared_with_one_query_that_it_supports(group, corrupt):
+def test_a_replica_of_an_older_release_is_checked_for_divergence_with_one_query_that_it_supports(
+    group, corrupt
+):
     """An unknown record would close its stream."""
     group.versions["catalog-2"] = 3
     group.shop.connections.heartbeat("catalog", 2, commit=5, group="group")
@@ -118,7 +120,9 @@ def test_a_replica_of_an_older_release_is_compared_with_one_query_that_it_suppor
 
 
 @pytest.mark.parametrize(("limit", "counts"), [(3, (1, 1, 2)), (2, (0, 0, 0))])
-def test_unchanged_and_large_catalogs_are_not_audited(group, monkeypatch, limit, counts):
+def test_the_periodic_check_skips_the_full_audit_if_the_catalog_is_unchanged_or_too_large(
+    group, monkeypatch, limit, counts
+):
     """An audit transfers all items from every replica."""
     monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
     shop = make_frontend()

@@ -81,7 +81,7 @@ def bench():
         yield Bench(loop)
 
 
-def test_a_baseline_row_becomes_one_event_per_item(bench):
+def test_the_feed_starts_with_one_created_event_for_each_initial_item(bench):
     """An absent, empty or zero cursor starts at the baseline."""
     events = bench.get().json["events"]
     assert [(each["type"], each["item"]["item"]) for each in events] == [
@@ -102,7 +102,7 @@ def test_the_cursor_at_the_end_returns_an_empty_page_until_the_next_event(bench)
     assert event["order"]["expires_at"] == "1970-01-01T00:01:01.000Z"
 
 
-def test_an_empty_baseline_is_skipped_and_the_later_events_are_returned(bench):
+def test_a_feed_without_initial_items_still_returns_the_later_events(bench):
     bench.changes = [ItemBatch("baseline", ()), ItemBatch("created", ITEMS)]
     assert len(bench.get().json["events"]) == 2
 
@@ -115,7 +115,7 @@ def _wire(bench, shop):
     )
 
 
-def test_after_end_returns_no_events_and_the_cursor_that_follows_the_last_page(bench):
+def test_reading_from_the_end_of_the_feed_returns_no_events_and_a_cursor_for_new_events(bench):
     _wire(bench, shop := WiredShop())
     for price in range(1, 300):
         shop.operate(edit("a", price=price))
@@ -127,7 +127,9 @@ def test_after_end_returns_no_events_and_the_cursor_that_follows_the_last_page(b
     assert [each["order"]["number"] for each in bench.get(after=end["next"]).json["events"]] == [1]
 
 
-def test_after_end_gets_503_while_the_order_group_lacks_an_acknowledged_write(bench):
+def test_reading_from_the_end_of_the_feed_gets_503_while_the_order_group_lacks_a_committed_write(
+    bench,
+):
     _wire(bench, shop := WiredShop())
     shop.lost = (LedgerPart, LedgerRows)
     shop.operate(edit("a", price=7))
@@ -138,14 +140,14 @@ def test_after_end_gets_503_while_the_order_group_lacks_an_acknowledged_write(be
     assert bench.get().json["events"][-1]["item"]["price"] == 7
 
 
-def test_after_end_gets_503_until_the_baseline_is_recorded(bench):
+def test_reading_from_the_end_of_the_feed_gets_503_until_the_initial_items_are_recorded(bench):
     """A cursor from before the baseline would replay the feed, or get 410."""
     _wire(bench, WiredShop())
     with patch.object(event_keys, "BASELINE_END", "not recorded"):
         assert bench.get(after="end").status_code == 503
 
 
-def test_after_end_is_rejected_below_feature_level_6(bench):
+def test_reading_from_the_end_of_the_feed_is_rejected_below_feature_level_6(bench):
     """The consumer must get an error instead of a replay of the feed."""
     _wire(bench, shop := WiredShop(level=5))
     ask = shop.ask
@@ -183,7 +185,7 @@ def test_the_feed_is_rejected_below_feature_level_3(bench):
     assert bench.get(wait=5).json["type"].endswith(":feature-not-enabled")
 
 
-def test_polls_share_one_read_and_the_watcher_is_idle_without_them(bench):
+def test_long_polls_at_one_cursor_share_replica_reads_and_no_read_is_made_once_they_end(bench):
     """Later polls at a watched cursor need no read of their own."""
     polls = [bench.park() for _ in range(3)]
     bench.changes.append(HOLD)
@@ -206,7 +208,7 @@ def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, h
     assert bench.resume(poll)["events"]
 
 
-def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
+def test_in_an_outage_a_long_poll_gets_an_empty_page_only_if_it_was_known_to_be_caught_up(bench):
     """An empty page must mean that the consumer has caught up."""
     early = bench.park()
     bench.failure = Unavailable("no leader")

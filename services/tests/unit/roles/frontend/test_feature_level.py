@@ -20,20 +20,20 @@ def frontend_whose_probe_gets(response):
     return frontend
 
 
-def test_a_write_is_not_retried_if_the_probe_confirms_that_the_level_is_too_low():
+def test_a_write_is_not_retried_once_the_catalog_confirms_that_its_feature_level_is_too_low():
     frontend = frontend_whose_probe_gets(LevelTooLow(5))
     with pytest.raises(errors.FeatureNotEnabled, match="level 5"):
         frontend.writer.submit("catalog", WRITE, "key", in_turn=False)
     assert [request for *_, request in frontend.connections.calls].count(WRITE) == 1
 
 
-def test_a_write_rejected_by_a_lagging_replica_is_retried_if_the_catalog_has_the_level():
+def test_a_write_rejected_by_a_lagging_replica_is_retried_if_the_catalog_has_the_feature_level():
     """A Malformed response shows that the probe passed the level check and reached the service."""
     frontend = frontend_whose_probe_gets(Malformed("payload", "is unknown here"))
     assert frontend.writer.submit("catalog", WRITE, "key", in_turn=False)[0].items
 
 
 @pytest.mark.parametrize("level", levels.FORMATS)
-def test_a_level_probe_requires_the_probed_level_and_at_least_level_5(level):
+def test_a_feature_level_query_needs_the_level_that_it_asks_about_and_at_least_level_5(level):
     """The connection manager withholds a record above the peer's level."""
     assert levels.required_by(LevelProbe(level)) == max(level, 5)

@@ -25,14 +25,14 @@ def test_with_private_orders_the_audit_and_the_ledger_need_a_token(path: str) ->
     assert client.get(path, headers=OPERATOR).status_code == 200
 
 
-def test_the_401_of_an_item_write_names_the_manage_token_only_in_its_detail() -> None:
+def test_an_item_edit_without_a_token_gets_a_401_that_asks_for_a_manage_or_operator_token() -> None:
     """The title is already released, so it stays that of the operator routes."""
     problem = make_frontend().client.patch("/v1/items/1", json={"price": 1}).get_json()
     assert (problem["status"], problem["title"]) == (401, "Operator token required")
     assert "the manage or operator token" in problem["detail"]
 
 
-def test_a_frontend_rejects_purchases_between_acknowledging_its_own_pause_and_resuming() -> None:
+def test_a_frontend_that_is_told_to_pause_rejects_purchases_with_503_until_it_resumes() -> None:
     """The signal follows the response; when that call returns, the frontend has been resumed."""
     shop = make_frontend(supervised=True)
     fault = {"action": "pause", "target": "frontend-0"}
@@ -59,7 +59,7 @@ def test_reading_a_private_order_with_an_invalid_bearer_token_gets_401_despite_a
 
 
 @pytest.mark.parametrize(("more", "status"), [({}, 201), ({"hold_seconds": 60}, 401)])
-def test_open_ordering_rejects_an_invalid_token_for_a_hold_but_not_for_a_purchase(
+def test_when_ordering_needs_no_token_an_invalid_token_fails_a_hold_but_not_a_purchase(
     more: dict[str, int], status: int
 ) -> None:
     """The caller could not confirm the hold with that token."""

@@ -95,7 +95,9 @@ def test_a_read_that_no_replica_can_serve_gets_a_definite_503_with_retry_after(
 
 
 @in_vain
-def test_a_primary_read_goes_only_to_the_leader_and_gets_503_without_one(shop: Frontend) -> None:
+def test_a_read_with_read_set_to_primary_goes_only_to_the_leader_and_gets_503_without_one(
+    shop: Frontend,
+) -> None:
     for _ in range(3):
         assert shop.client.get("/v1/items/1?read=primary").status_code == 200
     assert [replica for _, replica, _ in shop.connections.calls] == [0, 0, 0]
@@ -177,7 +179,7 @@ def test_a_rejection_after_an_indefinite_attempt_is_reported_as_outcome_unknown(
 
 
 @in_vain
-def test_a_definite_error_applies_only_to_its_request_and_not_to_the_idempotency_key(
+def test_a_retry_can_fail_definitely_although_an_earlier_request_with_its_key_made_the_purchase(
     shop: Frontend,
 ) -> None:
     """An earlier request with the same key may have made the purchase, as it has here."""
@@ -203,7 +205,9 @@ def test_a_definite_error_applies_only_to_its_request_and_not_to_the_idempotency
     assert len(shop.store.sales) == 1
 
 
-def test_the_openapi_problem_schema_requires_the_scope_this_request(shop: Frontend) -> None:
+def test_the_openapi_error_schema_requires_a_scope_field_with_the_value_this_request(
+    shop: Frontend,
+) -> None:
     document = shop.client.get("/v1/openapi.json").get_json()
     problem = document["components"]["schemas"]["Problem"]
     assert problem["properties"]["scope"]["const"] == "this request"
@@ -255,7 +259,7 @@ def test_a_purchase_in_flight_is_resent_when_a_newer_leader_appears(shop: Fronte
     assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == [0, 1]
 
 
-def test_an_order_read_in_flight_is_resent_to_a_newer_leader_only_in_leader_only_mode() -> None:
+def test_an_order_read_is_resent_to_a_new_leader_only_if_followers_may_not_serve_reads() -> None:
     """In the other modes any replica may respond, so a change of leader does not matter."""
     for leader_only, asked in ((frozenset({"order"}), [0, 1]), (frozenset[str](), [0])):
         shop = make_frontend(leader_only=leader_only)
@@ -274,7 +278,7 @@ def test_a_new_catalog_leader_does_not_interrupt_a_purchase_in_flight(shop: Fron
     assert len(shop.connections.calls) == 1
 
 
-def test_at_the_waiter_limit_a_read_gets_503_but_the_cluster_view_is_still_served() -> None:
+def test_when_too_many_requests_await_replicas_a_read_gets_503_but_cluster_status_works() -> None:
     shop = make_frontend(waiters=1)
     inside, leave = threading.Event(), threading.Event()
 
@@ -326,9 +330,7 @@ def test_a_local_cache_entry_serves_v1_and_legacy_reads_until_it_is_invalidated(
     cache_client.close()
 
 
-def test_the_response_cache_repeats_the_first_response_and_bad_requests_are_still_rejected() -> (
-    None
-):
+def test_a_repeated_get_is_served_from_the_response_cache_and_a_bad_get_still_gets_400() -> None:
     """The response cache responds before the request is parsed."""
     shop, cache_client = own_copies()
     paths = ("/v1/items", "/v1/items/2", "/lookup?item_number=2", "/search/distributed+systems")

@@ -16,7 +16,7 @@ def picker(view: ClusterView) -> Picker:
     return Picker(view, ("order",), TIMEOUT)
 
 
-def test_the_caught_up_voter_with_the_highest_id_is_nominated_again_after_each_timeout() -> None:
+def test_the_frontend_nominates_the_highest_id_as_leader_and_repeats_it_after_a_timeout() -> None:
     """A nomination can be lost."""
     view = full_view()
     own = picker(view)
@@ -41,7 +41,7 @@ def test_a_lagging_stopping_non_voting_or_disconnected_replica_is_not_nominated(
     assert own.look(2) == [("order", Nominate(2, 4))]
 
 
-def test_a_leader_chosen_by_an_operator_is_nominated_until_it_disconnects() -> None:
+def test_the_frontend_nominates_the_operators_chosen_leader_until_it_disconnects() -> None:
     view = full_view()
     view.observe(heartbeat("order", 1, leading=True, chosen=True, epoch=2), 0)
     assert picker(view).look(0) == [("order", Nominate(1, 2))]
@@ -65,7 +65,7 @@ def test_a_new_nomination_is_sent_to_every_replica_as_soon_as_the_nominee_discon
     } == {1}
 
 
-def test_reads_of_a_leader_only_group_go_to_its_leader_and_other_reads_to_all_replicas() -> None:
+def test_reads_go_to_the_leader_if_followers_may_not_serve_and_otherwise_to_all_replicas() -> None:
     view = ClusterView(ADDRESSES, TIMEOUT, leader_only=frozenset({"order"}))
     for role in ADDRESSES:
         for replica in range(3):

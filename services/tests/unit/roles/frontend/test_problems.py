@@ -170,7 +170,7 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
 ]
 
 
-def test_the_cases_cover_every_problem_kind_except_not_selling():
+def test_this_files_test_cases_cover_every_kind_of_health_problem_except_not_selling():
     """Only `status` reports that kind, by comparing frontends. See `test_status_health.py`."""
     assert {kind for case in CASES for kind in case[0].split()} == {*SEVERITY} - {"not_selling"}
 
@@ -222,7 +222,9 @@ def test_the_smoke_test_fails_on_problems_that_an_older_frontend_does_not_list(s
         {"order-0": {"unlinked": True}, "catalog-2": DEAD},
     ],
 )
-def test_starting_a_replica_is_not_the_first_remedy_if_it_would_harm_or_not_help(store):
+def test_status_advises_fixing_a_clock_offset_or_disconnected_leaders_before_starting_a_replica(
+    store,
+):
     """A catalog replica that starts during a clock offset may expire every hold."""
     assert ["`emporium start" in each["remedy"] for each in store.status()[1]] == [False, True]
 
@@ -243,7 +245,7 @@ def test_the_remedy_for_a_rolled_back_store_refers_to_the_recovery_guide(store):
         {"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}},
     ],
 )
-def test_missing_orders_are_not_blamed_on_a_rollback_and_the_remedy_mentions_a_clone(store):
+def test_the_missing_orders_problem_mentions_a_cloned_store_and_does_not_claim_a_rollback(store):
     """A clone that has written to the archive looks like a rollback."""
     remote = store.status("--url", "http://127.0.0.1:8000")[1]
     for problems in (store.status()[1], remote, store.cluster["health"]["problems"]):

@@ -195,7 +195,7 @@ def test_a_failed_purchase_stops_counting_as_downtime_if_no_attempt_follows_soon
     assert meter.seconds()[-1].decided == ((began + 20, began),)
 
 
-def test_each_second_is_closed_once_and_a_late_report_does_not_reopen_it() -> None:
+def test_the_sales_totals_of_a_second_are_emitted_once_even_if_a_frontend_reports_late() -> None:
     record = SalesRecord()
     record.close(T + 10_000)
     late = SalesSecond(T + 7_000, 5, 0, 0, 0, (), ())

@@ -118,7 +118,9 @@ def random_history(mode):
 
 
 @pytest.mark.parametrize("mode", sampled(CACHE_MODES))
-def test_the_checker_finds_a_stale_read_if_readers_may_join_a_call_already_sent(mode, monkeypatch):
+def test_the_linearizability_checker_catches_the_bug_of_sharing_a_read_that_was_already_sent(
+    mode, monkeypatch
+):
     """The same schedule passes without the injected bug."""
     finding = random_history(mode)
     assert finding.passed, finding.detail

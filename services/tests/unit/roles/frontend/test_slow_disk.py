@@ -33,7 +33,9 @@ def replicas_respond(shop: Frontend, response: FaultsInForce) -> list[tuple[str,
     return requests
 
 
-def test_the_slow_disk_action_is_offered_and_is_sent_only_to_its_target(shop: Frontend) -> None:
+def test_the_slow_disk_fault_is_listed_as_available_and_is_sent_only_to_the_target_replica(
+    shop: Frontend,
+) -> None:
     requests = replicas_respond(shop, DiskAndLinkFaults("order", 1, (), 0))
     assert post(shop, action="slow-disk", target="order-1", ms=400).status_code == 202
     assert requests == [("order-1", SlowDisk(400))]
@@ -88,7 +90,9 @@ def test_healing_a_slow_disk_is_retried_with_a_timeout_that_covers_several_write
     assert attempts[-1] > 2 * 2_000
 
 
-def test_a_slow_disk_is_listed_while_it_lasts_and_enters_the_history_once(shop: Frontend) -> None:
+def test_a_slow_disk_fault_shows_in_the_cluster_status_until_healed_and_once_in_the_history(
+    shop: Frontend,
+) -> None:
 
     def faults_after(delay_ms: float) -> dict[tuple[str, int], object]:
         shop.connections.tell(1, DiskAndLinkFaults("order", 1, (), delay_ms))

@@ -9,7 +9,7 @@ from tests.unit.roles.frontend.test_cluster_history import World
 
 
 @pytest.mark.parametrize(("took_ms", "stopped"), [(3_000, False), (5_000, True)])
-def test_only_a_wait_beyond_the_simulated_store_delay_counts_as_downtime(
+def test_a_slow_purchase_counts_as_downtime_only_if_it_exceeds_the_simulated_storage_latency(
     monkeypatch: pytest.MonkeyPatch, took_ms: int, *, stopped: bool
 ) -> None:
     monkeypatch.setattr(ClusterClient, "store_delay_ms", 3_000)

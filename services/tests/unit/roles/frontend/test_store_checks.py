@@ -73,7 +73,7 @@ def test_a_late_acknowledgement_with_the_number_of_another_order_is_counted_as_l
     assert verdict(shop)[0] == 1
 
 
-def test_an_unfinished_reread_of_the_ledger_keeps_the_previous_verdict(
+def test_a_lost_order_check_that_cannot_read_the_whole_ledger_keeps_the_previous_result(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Orders that have not been read again yet must not count as lost."""
@@ -97,7 +97,7 @@ def test_two_orders_with_the_same_idempotency_key_are_counted_as_a_double_order(
     assert verdict(shop)[1] == 1
 
 
-def test_orders_that_each_fill_a_page_are_not_counted_as_lost(monkeypatch):
+def test_no_order_is_counted_as_lost_when_each_ledger_page_holds_only_one_order(monkeypatch):
     """A large cart can fill a page."""
     monkeypatch.setattr("tests.support.fakes.fake_store.PAGE_ORDERS", 1)
     assert verdict(sold(5)) == (0, 0, 0, True)
@@ -174,7 +174,7 @@ def test_the_audit_is_inconclusive_if_no_order_replica_responds() -> None:
     assert (audit["good"], audit["replicas_equal"]) == (None, None)
 
 
-def test_replicas_that_respond_at_different_indexes_are_compared_across_rounds() -> None:
+def test_the_audit_finds_replicas_equal_even_if_each_replies_at_a_different_log_index() -> None:
     """Under load, each replica responds at a later index than the previous replica."""
     shop, asked = sold(5), itertools.count()
     rule = shop.connections.rule

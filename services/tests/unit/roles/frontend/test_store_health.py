@@ -22,7 +22,7 @@ def health_of(shop):
     return shop.client.get("/v1/cluster").json["health"]
 
 
-def test_a_healthy_store_is_reported_as_selling_with_no_problems_or_relays(shop):
+def test_a_healthy_store_reports_that_it_sells_has_no_problems_and_reaches_leaders_directly(shop):
     direct = {"catalog": None, "order": None}
     assert health_of(shop) == {"selling": True, "reason": "", "problems": [], "via": direct}
 
@@ -47,7 +47,9 @@ def test_a_degraded_store_is_reported_as_selling_with_its_problems_and_their_pro
         assert all(name in shown["text"] for name in problem.processes)
 
 
-def test_health_reports_the_follower_through_which_a_leader_is_reached(shop, monkeypatch):
+def test_health_names_the_follower_that_relays_the_frontends_requests_to_a_leader(
+    shop, monkeypatch
+):
     """The relay is replica 0, which must not be mistaken for no relay."""
     leaders = {"catalog": None, "order": ObservedLeader(1, 2, via=0)}
     monkeypatch.setattr(shop.cluster, "leaders", lambda: leaders)
@@ -87,7 +89,9 @@ def test_a_problem_has_a_metric_series_only_while_it_lasts():
     assert series() == {}
 
 
-def test_a_route_change_names_the_frontend_that_made_it(shop, monkeypatch):
+def test_a_change_in_how_a_frontend_reaches_a_leader_names_that_frontend_in_the_history(
+    shop, monkeypatch
+):
     """All frontends share one history, but each has its own routes."""
     change = ClusterChange(99, "route", "order", 1, 1)
     monkeypatch.setattr(shop.cluster, "changes", lambda after: [change] if after < 99 else [])

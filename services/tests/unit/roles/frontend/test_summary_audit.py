@@ -95,7 +95,9 @@ def test_audit_pages_are_the_same_whether_or_not_a_complete_audit_is_cached(cach
 
 
 @pytest.mark.parametrize("role", ["catalog", "order"])
-def test_the_digest_route_returns_the_items_of_all_pages(monkeypatch, role):
+def test_the_digest_route_merges_the_item_totals_from_every_page_that_the_replica_returns(
+    monkeypatch, role
+):
     """The items are JSON text, under both released field names."""
     monkeypatch.setattr("emporium._core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]

@@ -132,7 +132,7 @@ def test_changes_are_numbered_consecutively_and_only_the_latest_are_kept() -> No
     assert numbers == list(range(numbers[0], view.last_change + 1))
 
 
-def test_a_leader_transfer_a_new_incarnation_and_a_promotion_are_reported_as_changes() -> None:
+def test_a_leader_transfer_a_replica_restart_and_a_promotion_to_voter_are_reported() -> None:
     view = full_view()
     told = [
         *view.observe(heartbeat(transferring=True, leading=True), 1),
@@ -144,7 +144,7 @@ def test_a_leader_transfer_a_new_incarnation_and_a_promotion_are_reported_as_cha
     ]
 
 
-def test_a_changed_revision_is_reported_as_an_upgrade_but_the_first_revision_is_not() -> None:
+def test_a_replica_is_reported_as_upgraded_only_when_its_known_software_revision_changes() -> None:
     view = full_view()
     told = [
         change.what
@@ -163,7 +163,7 @@ def test_replica_rows_show_the_lag_heartbeat_age_address_and_leadership() -> Non
     assert view.leaders() == {"catalog": ObservedLeader(0, 1), "order": ObservedLeader(0, 1)}
 
 
-def test_the_leader_of_a_restored_group_counts_as_newer_and_its_lag_ignores_the_old_group() -> None:
+def test_a_leader_restored_from_a_backup_supersedes_the_old_leader_and_shows_no_lag() -> None:
     """A restore restarts epochs and indexes, so they may equal those of the old group."""
     view = full_view()
     view.observe(heartbeat(replica=2, commit=50_000), 100)
@@ -180,7 +180,7 @@ def test_the_leader_of_a_restored_group_counts_as_newer_and_its_lag_ignores_the_
     assert view.rows(200)[0]["lag"] == 0
 
 
-def test_the_next_check_is_due_before_any_heartbeat_timeout_and_at_once_after_one():
+def test_the_next_liveness_check_is_due_before_a_heartbeat_can_time_out_and_at_once_afterward():
     view = full_view()
     for now in range(0, int(TIMEOUT), 70):
         assert not view.tick(now)

@@ -275,7 +275,7 @@ def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_the_injected_faults_cause_unknown_outcomes_retries_rejections_and_overload() -> None:
+def test_the_fault_simulation_produces_unknown_outcomes_retries_rejections_and_overload() -> None:
     """Without these responses, the exactly-once test above would prove little."""
     seen: Counter[str] = Counter()
     for seed in range(3):

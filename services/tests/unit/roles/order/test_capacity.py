@@ -42,7 +42,7 @@ def figures(shop, name):
 
 @pytest.mark.parametrize("is_expired", [True, False], ids=["expired", "overdue"])
 @pytest.mark.parametrize(("level", "reason"), [(5, None), (6, "out_of_stock")])
-def test_a_late_payment_needs_seats_in_a_hall_added_after_the_hold_from_level_6(
+def test_from_feature_level_6_replacing_an_expired_hold_needs_seats_in_a_hall_added_since(
     level, reason, is_expired
 ):
     """Level 5 accepts the payment, because its logs must replay as they did when it was
@@ -58,7 +58,7 @@ def test_a_late_payment_needs_seats_in_a_hall_added_after_the_hold_from_level_6(
     assert getattr(shop.ask(replacing(1, ("vip", 2))), "reason", None) == reason
 
 
-def test_sales_from_before_a_hall_was_added_are_reported_deducted_once_and_returned_on_release():
+def test_a_hall_can_deduct_tickets_sold_before_it_was_added_once_and_regains_released_seats():
     """The hall never sells more than 40 seats, and loses none."""
     shop = venue()
     shop.ask(cart(("vip", 6)))
@@ -89,7 +89,7 @@ def test_an_overbooked_hall_does_not_sell_a_seat_that_becomes_free():
     assert shop.operate(ChangeItem("hall", None, 7, key())).view.stock == 2
 
 
-def test_a_restore_stays_at_level_5_if_the_ledger_lacks_the_count_of_earlier_orders():
+def test_a_rebuilt_catalog_stays_at_level_5_if_its_ledger_has_not_counted_a_halls_earlier_sales():
     """An archive names only its newest level. The restored store must be finalized again."""
     shop, levels = venue(level=5), []
     for step in (
@@ -104,7 +104,7 @@ def test_a_restore_stays_at_level_5_if_the_ledger_lacks_the_count_of_earlier_ord
     assert levels == [6, 5, 6]
 
 
-def test_a_request_that_sets_deducted_units_is_malformed():
+def test_a_request_that_sets_the_read_only_field_deducted_units_is_malformed():
     shop = venue()
     assert isinstance(change(shop, hall={"deducted_units": 5}), Malformed)
     assert isinstance(create(shop, annex=(1, {"deducted_units": 5})), Malformed)

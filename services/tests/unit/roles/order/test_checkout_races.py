@@ -42,7 +42,7 @@ def test_two_concurrent_confirmations_confirm_a_hold_once(store):
     assert store.units("a") == (3, 0)
 
 
-def test_neither_a_retry_nor_a_failed_addition_extends_a_hold(store):
+def test_neither_a_retry_nor_the_customers_rejected_second_cart_extends_a_hold(store):
     """See pretix/pretix#1575."""
     hold = cart(("a", 2), customer="c", hold_seconds=10)
     first = store.ask(hold)

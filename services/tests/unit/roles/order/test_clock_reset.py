@@ -134,7 +134,9 @@ def test_a_request_from_before_a_clock_reset_keeps_its_deadline(step, left_ms, f
 
 
 @pytest.mark.parametrize("recorded", [True, False])
-def test_a_new_purchase_and_a_retry_are_told_apart_after_a_clock_reset(step, recorded):
+def test_after_a_clock_reset_a_retry_is_marked_as_repeated_and_a_new_purchase_is_not(
+    step, recorded
+):
     """The order leader may learn of the reset together with the sale."""
     shop = shop_with(step)
     shop.lost = () if recorded else (object,)
@@ -177,7 +179,7 @@ def test_the_sales_report_has_no_sales_in_the_future_after_a_clock_reset(step):
     assert [units for units, _ in points if units] == [1] * (step < 0) + [2]
 
 
-def test_the_shop_checker_accepts_a_clock_reset_from_before_its_run(step):
+def test_the_history_checker_accepts_a_clock_reset_only_in_events_from_before_the_checked_run(step):
     """Scenarios replay the store's whole feed."""
     shop, model = shop_with(step), ShopModel()
     for _ in range(2):

@@ -105,7 +105,7 @@ def test_a_cart_is_rejected_if_its_lines_together_exceed_the_hall(shop):
     assert shop.units("hall") == (3, 0)
 
 
-def test_an_item_can_be_ordered_directly_and_used_by_another_line_of_the_same_cart(shop):
+def test_a_cart_can_order_a_hall_seat_directly_and_also_a_ticket_that_shares_the_hall(shop):
     """The item's own line shows only the directly ordered units."""
     shop.operate(edit("hall", on_sale=True))
     assert shop.ask(cart(("hall", 2), ("pair", 1))).reason == "out_of_stock"
@@ -116,7 +116,9 @@ def test_an_item_can_be_ordered_directly_and_used_by_another_line_of_the_same_ca
 
 
 @pytest.mark.parametrize("end", ["cancel", "expire"])
-def test_a_released_order_returns_its_original_units_after_uses_has_changed(shop, end):
+def test_a_cancelled_or_expired_hold_returns_units_to_the_shared_capacity_it_took_them_from(
+    shop, end
+):
     """The order's event records the used units."""
     shop.ask(cart(("pair", 1), customer="ann", hold_seconds=5))
     assert shop.units("hall") == (1, 2)
@@ -134,7 +136,7 @@ def test_a_customer_limit_on_the_hall_covers_all_ticket_types(shop):
     assert lines(shop.ask(cart(("student", 1), customer="ann")))
 
 
-def test_plain_purchases_and_sales_back_change_the_stock_of_used_items(shop):
+def test_single_item_buy_and_sell_orders_change_the_stock_of_the_shared_capacity(shop):
     assert shop.ask(Purchase("pair", 1, "buy", key(), forwarded=False)).sale.quantity == 1
     refused = Purchase("pair", 1, "buy", key(), forwarded=False)
     for _ in range(2):
@@ -143,7 +145,7 @@ def test_plain_purchases_and_sales_back_change_the_stock_of_used_items(shop):
     assert shop.units("hall") == (3, 0)
 
 
-def test_a_stored_rejection_still_names_the_used_item_after_an_edit_and_a_restart(shop):
+def test_a_retried_rejection_names_the_same_shared_capacity_item_after_an_edit_and_a_restart(shop):
     request = cart(("student", 1), ("a", 1), ("pair", 2))
     first = shop.ask(request)
     change(shop, student={"uses": ()}, pair={"uses": ()})
@@ -151,7 +153,7 @@ def test_a_stored_rejection_still_names_the_used_item_after_an_edit_and_a_restar
     assert shop.ask(request) == restart(shop).known(request) == first
 
 
-def test_used_items_count_toward_the_line_limit_of_a_cart(shop):
+def test_shared_capacity_items_count_toward_the_line_limit_of_a_cart(shop):
     """The limit bounds the size of a ledger row."""
     names = [f"t{n}" for n in range(1_001)]
     create(shop, seat=(5_000, {}), **dict.fromkeys(names, (1, {"uses": (("seat", 1),)})))
@@ -159,7 +161,7 @@ def test_used_items_count_toward_the_line_limit_of_a_cart(shop):
     assert len(lines(shop.ask(cart(*[(each, 1) for each in names[1:]])))) == 1_000
 
 
-def test_a_burst_of_small_carts_with_many_used_items_is_partly_rejected_as_overload(shop):
+def test_a_burst_of_carts_that_need_many_shared_capacity_items_is_partly_rejected_as_overload(shop):
     """The order group sees these carts as small orders, so it cannot bound their used lines."""
     parts = [f"p{n}" for n in range(8)]
     bundles = [f"b{n}" for n in range(16)]
@@ -182,7 +184,9 @@ def test_a_burst_of_small_carts_with_many_used_items_is_partly_rejected_as_overl
         ({"a": {"sale_starts_at": 5, "sale_ends_at": 5}}, "sale_ends_at"),
     ],
 )
-def test_a_batch_with_invalid_uses_or_an_empty_sale_window_changes_nothing(shop, edits, field):
+def test_an_item_batch_with_an_invalid_shared_capacity_or_an_empty_sale_window_changes_nothing(
+    shop, edits, field
+):
     """`uses` is invalid if it has a cycle, names a missing item or is nested."""
     before = shop.state.inventory.digest
     rejected = change(shop, student={"uses": ()}, **edits)
@@ -191,13 +195,13 @@ def test_a_batch_with_invalid_uses_or_an_empty_sale_window_changes_nothing(shop,
     restart(shop)
 
 
-def test_a_used_item_can_get_uses_in_the_batch_that_removes_its_own_users(shop):
+def test_a_hall_can_draw_on_another_item_if_the_same_batch_detaches_all_its_ticket_types(shop):
     """The ban on nested `uses` applies to the result of the whole batch."""
     free = {name: {"uses": ()} for name in ("early", "student", "pair")}
     assert change(shop, hall={"uses": (("a", 1),)}, **free).items
 
 
-def test_the_catalog_does_not_start_from_a_data_set_that_uses_a_missing_item():
+def test_the_catalog_rejects_initial_data_that_names_a_missing_shared_capacity_item():
     """An order would otherwise stop every replica."""
     item = with_item_values(ItemState("a", "a", "", 1, 1), {"uses": HALL})
     with pytest.raises(BadState, match="hall"):
@@ -254,7 +258,7 @@ def test_a_rejected_replacement_changes_nothing(shop, request_of, reason):
     assert (shop.state.ledger.length, shop.units("hall")) == (rows, (1, 0))
 
 
-def test_a_retry_of_a_rejected_replacement_names_the_same_line_of_a_repeated_item(shop):
+def test_a_retried_replacement_that_lists_an_item_twice_gets_the_same_price_rejection(shop):
     """Only the second line expects the old price, but the first already increases the item."""
     shop.ask(cart(("early", 1)))
     shop.operate(edit("early", price=500))
@@ -292,14 +296,16 @@ def test_a_replacement_invalidates_the_cache_entries_of_the_returned_items(shop)
     assert {*map(item_key, ("a", "early", "hall"))} <= {*outcomes[-1].keys}
 
 
-def test_a_replacement_that_grows_a_line_applies_the_current_uses_to_all_its_units(shop):
+def test_replacing_an_order_with_a_larger_quantity_moves_all_units_to_the_current_shared_capacity(
+    shop,
+):
     shop.ask(cart(("early", 1)))
     change(shop, early={"uses": (("a", 2),)})
     shop.ask(replacing(1, ("early", 2)))
     assert (shop.units("hall"), shop.units("a")) == ((3, 0), (1, 0))
 
 
-def test_a_sale_back_cannot_be_replaced(shop):
+def test_a_sell_order_cannot_be_replaced(shop):
     """Its units may have been sold again."""
     shop.ask(Purchase("a", 2, "sell", key(), forwarded=False))
     assert shop.ask(replacing(1, ("a", 1))).reason == "order_state"
@@ -329,7 +335,7 @@ def test_a_cancelled_order_cannot_be_replaced(shop):
     assert shop.ask(replacing(1, ("early", 1))).reason == "order_state"
 
 
-def test_a_late_payment_keeps_its_price_but_must_pass_the_stock_and_customer_limit_checks(shop):
+def test_replacing_an_expired_hold_keeps_its_price_but_rechecks_the_stock_and_customer_limit(shop):
     """An expired order has no units left to keep."""
     shop.operate(edit("hall", limit_per_customer=2))
     shop.ask(cart(("early", 2), customer="ann", hold_seconds=5))
@@ -344,7 +350,7 @@ def test_a_late_payment_keeps_its_price_but_must_pass_the_stock_and_customer_lim
     assert lines(shop.ask(replacing(1, ("early", 2)))) == [("early", 2, 100)]
 
 
-def test_an_overdue_hold_expires_when_it_is_replaced(shop):
+def test_replacing_a_hold_past_its_deadline_marks_it_expired_and_confirms_the_new_order(shop):
     """The result does not depend on how soon the leader proposes expiry."""
     shop.ask(cart(("early", 3), hold_seconds=5))
     state = shop.state
@@ -367,7 +373,9 @@ def test_a_transfer_of_an_order_moves_its_units_to_the_limit_of_the_new_customer
         assert units == [{"hall": 0}, {"hall": 1}]
 
 
-def test_the_two_rows_of_a_replacement_stay_in_one_log_entry_and_one_feed_page(shop, monkeypatch):
+def test_both_ledger_rows_of_an_order_replacement_stay_in_one_log_entry_and_one_feed_page(
+    shop, monkeypatch
+):
     """Neither a read nor a recovered ledger can end between the rows."""
     shop.ask(cart(("early", 1)))
     shop.ask(replacing(1, ("student", 1)))
@@ -419,7 +427,7 @@ def test_a_sale_window_includes_its_start_and_excludes_its_end(shop):
     assert lines(shop.ask(replacing(1, ("early", 1))))
 
 
-def test_rejections_before_a_sale_starts_do_not_fill_the_main_rejection_table(shop):
+def test_rejections_before_a_sale_starts_are_remembered_separately_from_other_rejections(shop):
     """They are kept in a second table, so that a retry is still rejected."""
     change(shop, early={"sale_starts_at": shop.catalog.context.clock + 1_000})
     attempts = [cart(("early", 1)) for _ in range(20)]

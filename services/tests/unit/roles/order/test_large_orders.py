@@ -42,7 +42,7 @@ def _submitted(store):
     return [each.message.request for each in pushes if isinstance(each.message, shop.SubmitOrder)]
 
 
-def test_large_orders_are_submitted_one_at_a_time_and_small_orders_overtake_them(store):
+def test_only_one_large_order_is_sent_to_the_catalog_at_a_time_and_small_orders_overtake(store):
     """An order that times out in the queue is rejected without reaching the catalog."""
     first, second, small = cart(*LINES), cart(*LINES), cart(("a", 1))
     for name, request in enumerate((first, second, small)):
@@ -77,7 +77,9 @@ def test_resubmissions_of_a_large_order_back_off(store):
 
 
 @pytest.mark.parametrize("cached", sampled([0, order_book.CACHED_UNITS]))
-def test_the_units_of_a_recent_customer_are_cached_for_the_limit_check(store, monkeypatch, cached):
+def test_the_customer_limit_check_needs_no_index_lookup_if_the_customers_units_are_cached(
+    store, monkeypatch, cached
+):
     """The limit holds with and without the cache."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", cached)
     store.ask(cart(*LINES, customer="c"))

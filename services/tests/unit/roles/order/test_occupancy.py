@@ -51,7 +51,7 @@ def shop():
     return made
 
 
-def test_occupied_seats_move_with_a_room_swap_and_are_released_in_the_current_room(shop):
+def test_sold_seats_follow_their_event_to_a_new_room_and_a_cancellation_frees_them_there(shop):
     """Neither the swap nor the cancellation changes the room's revision."""
     revision = figures(shop, "small").revision
     change(shop, rock=into("big"), jazz=into("small"))
@@ -75,14 +75,14 @@ def test_a_negative_restock_lowers_the_capacity_of_a_sold_out_room_down_to_zero(
     assert restart(shop).inventory["small"].capacity == 0
 
 
-def test_a_room_is_not_enlarged_by_a_stock_edit_a_sale_back_or_the_automatic_restock(shop):
+def test_a_rooms_capacity_is_not_raised_by_a_stock_edit_a_sell_order_or_the_automatic_restock(shop):
     assert shop.operate(edit("small", stock=40)).field == "stock"
     shop.ask(Purchase("rock", 1, "sell", key(), forwarded=False))
     assert seats(shop, "small") == (0, 40)
     assert [each.item for each in shop.state.inventory.below(2)] == ["b"]
 
 
-def test_a_capacity_cannot_be_removed_from_an_overbooked_room_or_one_with_moved_orders(shop):
+def test_a_rooms_capacity_cannot_be_unset_if_it_is_overbooked_or_sold_tickets_changed_rooms(shop):
     """A plain stock would take back the seats of moved orders, or the excess of an overbooked
     room."""
     change(shop, jazz={"uses": ()}, small={"capacity": 39})
@@ -115,7 +115,7 @@ def test_the_customer_limit_of_a_room_counts_the_tickets_that_are_in_it_now(shop
 
 
 @pytest.mark.parametrize("is_expired", [True, False], ids=["expired", "overdue"])
-def test_a_late_payment_must_fit_the_current_capacity_and_customer_limit_of_its_room(
+def test_replacing_an_expired_hold_must_fit_the_rooms_current_capacity_and_customer_limit(
     shop, is_expired
 ):
     """The result does not depend on how soon the leader proposes expiry."""
@@ -145,7 +145,7 @@ def test_a_replacement_can_require_its_items_to_be_on_sale(shop):
     assert shop.ask(replacing(3, ("jazz", 10))).order.number == 4
 
 
-def test_setting_a_capacity_converts_deducted_units_into_occupied_seats():
+def test_setting_a_halls_capacity_counts_sales_already_deducted_from_its_stock_only_once():
     """Setting the same capacity again changes nothing."""
     shop = venue(level=6)
     shop.ask(cart(("vip", 6), ("regular", 4)))
@@ -158,7 +158,7 @@ def test_setting_a_capacity_converts_deducted_units_into_occupied_seats():
     assert seats(shop, "hall") == (40, 0)
 
 
-def test_the_upgrade_to_level_7_counts_the_orders_that_level_6_skipped():
+def test_upgrading_to_feature_level_7_does_not_count_tickets_that_left_a_hall_as_occupying_it():
     """A ledger that ends before that count is restored at level 6."""
     shop = venue(level=5)
     shop.ask(cart(("regular", 4)))
@@ -171,7 +171,7 @@ def test_the_upgrade_to_level_7_counts_the_orders_that_level_6_skipped():
     assert seats(shop, "hall") == (40, 0)
 
 
-def test_a_ticket_type_can_move_through_more_rooms_than_max_balances_and_leaves_each_empty(shop):
+def test_moving_a_ticket_type_through_many_rooms_leaves_every_former_room_empty(shop):
     """The rooms are empty both before and after the refunds."""
     names = [f"room{number:02}" for number in range(MAX_BALANCES + 3)]
     create(shop, tour=(99, {}), **{name: room(50) for name in names})

@@ -45,8 +45,7 @@ def test_a_heartbeat_from_another_role_a_follower_or_a_replica_without_a_group_i
     assert view(watch) == ("", -1, 0, 0, 0)
 
 
-def test_heartbeats_of_the_known_leader_only_move_the_log_time_forward() -> None:
-    """Heartbeats can arrive out of order."""
+def test_a_reordered_heartbeat_does_not_move_the_known_catalog_time_backward() -> None:
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 5), 1.0)
     assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 2), 2.0)
@@ -81,7 +80,7 @@ def test_another_catalog_group_is_followed_only_after_the_known_group_falls_sile
     assert view(watch) == ("other", 0, 1, START - 9, 2)
 
 
-def test_the_log_time_restarts_at_zero_with_a_restored_catalog_that_has_no_time() -> None:
+def test_the_known_catalog_time_resets_to_zero_if_a_restored_catalog_reports_time_zero() -> None:
     watch = watching(0.0, stamp=START)
     assert watch.observe(heartbeat(group="other", stamp=0), SILENCE_MS)
     assert watch.stamp == 0

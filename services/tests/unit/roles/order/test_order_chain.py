@@ -124,7 +124,9 @@ def test_a_lookup_does_not_return_a_sale_from_a_diverged_ledger(leader, number):
 
 
 @pytest.mark.parametrize("valid", [True, False])
-def test_a_follower_returns_a_sale_only_after_its_group_has_recorded_it(leader, valid):
+def test_a_lookup_at_a_follower_returns_a_sale_only_after_the_order_group_commits_that_sale(
+    leader, valid
+):
     """A follower cannot verify a sale beyond its own orders."""
     leader.context.leading = False
     look_up(leader, SALES[2] if valid else foreign(3))
@@ -134,7 +136,9 @@ def test_a_follower_returns_a_sale_only_after_its_group_has_recorded_it(leader, 
     assert isinstance(leader.said().payload, Unavailable) != valid
 
 
-def test_a_ledger_mismatch_lasts_as_long_as_the_catalog_has_the_contradicting_sale(leader):
+def test_the_order_leader_reports_a_ledger_mismatch_until_the_catalog_drops_the_conflicting_sale(
+    leader,
+):
     """A registration alone would succeed, because the catalog has all earlier orders."""
     leader.page(foreign(3))
     for outcome in (StockTaken(foreign(3)), None, NoOutcome(KEY)):

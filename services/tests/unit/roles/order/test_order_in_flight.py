@@ -13,7 +13,7 @@ def opened(table: InFlightPurchases, number: int) -> InFlightPurchase:
     return table.open(purchase(number), 500)
 
 
-def test_an_empty_table_has_no_retry_due() -> None:
+def test_no_retry_is_due_when_no_purchase_is_in_flight() -> None:
     table = InFlightPurchases()
     assert table.wake_at() == inf
     assert table.due(1e9) == []
@@ -37,7 +37,7 @@ def test_a_retry_is_due_once_and_not_before_its_time() -> None:
     assert table.wake_at() == inf
 
 
-def test_a_rescheduled_settled_or_closed_purchase_is_not_retried_at_its_old_time() -> None:
+def test_a_purchase_is_not_retried_at_its_old_time_once_rescheduled_or_finished() -> None:
     table = InFlightPurchases()
     later, settled, closed = (opened(table, number) for number in (1, 2, 3))
     for in_flight in (later, settled, closed):
@@ -51,7 +51,7 @@ def test_a_rescheduled_settled_or_closed_purchase_is_not_retried_at_its_old_time
     assert list(table.by_id) == ["request-1", "request-2"]
 
 
-def test_closing_a_purchase_twice_does_not_close_a_later_purchase_with_the_same_key() -> None:
+def test_removing_a_finished_purchase_twice_keeps_a_later_purchase_with_the_same_key() -> None:
     table = InFlightPurchases()
     first = opened(table, 1)
     table.close(first)

@@ -129,8 +129,7 @@ def test_a_rejection_that_arrives_after_the_sale_is_ignored() -> None:
     assert not replica.context.said
 
 
-def test_a_late_failure_does_not_affect_an_order_proposed_before_a_leadership_transfer() -> None:
-    """The proposal still commits during the transfer."""
+def test_a_late_catalog_error_does_not_fail_an_order_that_commits_in_a_leader_transfer() -> None:
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -176,7 +175,7 @@ def test_a_purchase_is_not_resubmitted_once_its_sale_has_arrived() -> None:
 # --- takes again ---
 
 
-def test_a_registration_resubmits_only_the_purchases_that_were_waiting_for_it() -> None:
+def test_after_registering_again_the_leader_resends_at_once_only_the_fenced_purchase() -> None:
     """Of three purchases, one is in flight, one has its sale, and one was fenced."""
     replica = registered()
     for number in (2, 3, 4):
@@ -192,7 +191,7 @@ def test_a_registration_resubmits_only_the_purchases_that_were_waiting_for_it() 
 
 
 @pytest.mark.parametrize(("epoch", "followed"), [(5, [2]), (1, [])])
-def test_a_redirect_moves_the_ledger_stream_only_if_it_names_a_newer_leader(
+def test_a_catalog_redirect_changes_the_ledger_subscription_only_if_it_names_a_newer_leader(
     epoch: int, followed: list[int]
 ) -> None:
     replica = registered()
@@ -228,7 +227,7 @@ def test_a_purchase_past_its_deadline_fails_without_reaching_the_catalog(left_ms
 
 
 @only_purchases
-def test_a_sale_of_another_purchase_under_the_same_key_is_a_conflict() -> None:
+def test_a_purchase_gets_a_conflict_if_the_ledger_has_a_different_sale_with_its_key() -> None:
     """The sale arrives from the ledger while the request is in flight. No purchase is logged."""
     replica = registered()
     replica.ask(purchase(1, quantity=2))
@@ -300,7 +299,7 @@ def test_a_sale_in_a_direct_response_is_recorded_like_a_sale_from_the_ledger_str
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_orders_restored_from_a_backup_do_not_count_as_missed_orders() -> None:
+def test_orders_restored_from_a_backup_are_not_reported_as_missed_during_an_outage() -> None:
     """They came with the group's data set."""
     replica = registered()
     for sale in SALES[:3]:
@@ -309,7 +308,7 @@ def test_orders_restored_from_a_backup_do_not_count_as_missed_orders() -> None:
 
 
 @only_purchases
-def test_a_sale_that_this_leader_did_not_request_reports_no_catalog_latency() -> None:
+def test_the_reply_has_no_catalog_timing_if_an_earlier_leader_requested_the_sale() -> None:
     """An earlier leader requested the sale, which arrives while this leader registers again."""
     replica = registered()
     replica.ask(purchase(2), "other", 1_000)

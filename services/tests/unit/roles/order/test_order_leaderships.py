@@ -67,7 +67,7 @@ def test_a_leader_that_is_one_sale_behind_copies_that_sale_before_it_registers()
     assert replica.call(RegisterOrders).payload == RegisterOrders("group", 1, 1, SALES[0].chain)
 
 
-def test_a_new_group_copies_the_whole_ledger_before_it_registers() -> None:
+def test_a_new_order_group_copies_the_whole_ledger_before_registering_with_the_catalog() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), OrdersBehind(5))
@@ -84,7 +84,9 @@ def test_a_new_group_copies_the_whole_ledger_before_it_registers() -> None:
 
 
 @pytest.mark.parametrize("by", ["registration", "restored"])
-def test_a_ledger_mismatch_rejects_purchases_until_the_catalog_matches_again(by: str, kind) -> None:
+def test_the_order_leader_rejects_purchases_while_its_orders_contradict_the_catalogs_ledger(
+    by: str, kind
+) -> None:
     """Meanwhile the leader does not follow the ledger, and retries its registration."""
     replica = registered()
     buy(replica, 1)
@@ -111,7 +113,7 @@ def test_a_ledger_mismatch_rejects_purchases_until_the_catalog_matches_again(by:
     assert buy(replica, 2).payload == OrderRecorded(SALES[1], repeated=False)
 
 
-def test_lost_leadership_fails_sent_purchases_as_unknown_and_redirects_unsent_purchases() -> None:
+def test_a_deposed_leader_reports_sent_purchases_as_unknown_and_redirects_unsent_ones() -> None:
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -127,7 +129,7 @@ def test_lost_leadership_fails_sent_purchases_as_unknown_and_redirects_unsent_pu
     assert waiting.said().payload == NotLeader(2, 9)
 
 
-def test_a_new_leader_registers_and_then_follows_the_ledger_from_its_watermark() -> None:
+def test_a_new_order_leader_registers_and_then_requests_the_sales_after_its_last_order() -> None:
     replica = registered()
     buy(replica, 1)
     replica.context.take_pushes()
@@ -274,8 +276,7 @@ def test_a_follower_relays_rejections_and_reports_a_lost_forwarded_purchase_as_u
     assert backup.said().payload == OutcomeUnknown("request-1")
 
 
-def test_a_leader_fenced_by_a_newer_epoch_reports_no_ledger_mismatch() -> None:
-    """Being fenced by another order group is a mismatch."""
+def test_being_fenced_by_another_group_is_a_ledger_mismatch_but_by_a_newer_epoch_is_not() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), TakeFenced(EPOCH, START))

@@ -180,7 +180,7 @@ def test_a_former_leader_sends_nothing_and_clears_its_registration_and_mismatch(
     assert feed.due(10_000) == []
 
 
-def test_a_new_leader_registers_at_once_although_the_previous_leader_was_behind() -> None:
+def test_a_new_leader_registers_with_the_catalog_at_once_even_if_its_predecessor_lagged() -> None:
     feed, register = begun()
     feed.hear(register, OrdersBehind(5))
     feed.follower.stop()
@@ -252,7 +252,7 @@ def test_every_response_with_a_timestamp_updates_the_known_catalog_time(answer: 
     assert again.watch.stamp == START + 7
 
 
-def test_a_successful_registration_is_repeated_only_on_demand() -> None:
+def test_the_order_leader_registers_with_the_catalog_once_until_told_to_register_again() -> None:
     """The service demands it when the catalog fences a request because of its group."""
     feed = registered()
     assert feed.registrations == 1
@@ -263,7 +263,7 @@ def test_a_successful_registration_is_repeated_only_on_demand() -> None:
     assert len(feed.due()) == 1
 
 
-def test_a_leader_that_is_behind_registers_when_it_has_caught_up() -> None:
+def test_an_order_leader_that_lacks_sales_registers_again_once_it_has_recorded_them_all() -> None:
     feed, register = begun()
     feed.hear(register, OrdersBehind(2))
     assert feed.asked() == [0]
@@ -279,7 +279,9 @@ def test_a_leader_that_is_behind_registers_when_it_has_caught_up() -> None:
 
 
 @pytest.mark.parametrize("answer", [LOST, TakeFenced(GROUP, START)])
-def test_after_a_ledger_mismatch_only_the_registration_is_retried(answer: object) -> None:
+def test_during_a_ledger_mismatch_the_order_leader_retries_registering_but_requests_no_sales(
+    answer: object,
+) -> None:
     """The event log records the start and the end of the mismatch once each."""
     feed, register = begun()
     feed.hear(register, answer)
@@ -310,7 +312,7 @@ def test_a_mismatch_with_a_new_reason_is_logged_and_replaces_the_old_reason() ->
     assert [report.split()[0] for report in feed.context.events] == ["ledger_mismatch"] * 2
 
 
-def test_a_mismatch_ends_when_the_catalog_has_all_recorded_orders_and_more() -> None:
+def test_a_ledger_mismatch_clears_when_the_catalog_says_the_order_group_is_only_behind() -> None:
     feed, register = begun()
     feed.hear(register, LOST)
     [register] = feed.due(MISMATCH_RETRY_MS)
@@ -354,7 +356,7 @@ def test_missing_sales_are_requested_at_once_but_at_most_once_per_retry_interval
     assert feed.asked() == []
 
 
-def test_more_sales_are_requested_when_half_of_the_stream_window_has_arrived() -> None:
+def test_the_order_leader_requests_more_sales_once_half_of_those_requested_have_arrived() -> None:
     """The catalog sends at most `FOLLOWED_SALES` sales for one request."""
     feed = registered()
     half = FOLLOWED_SALES // 2

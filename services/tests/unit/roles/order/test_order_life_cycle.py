@@ -50,7 +50,7 @@ def test_cancelling_returns_the_stock_once(store, seconds):
     assert store.catalog.service.status()["orders_cancelled"] == 1
 
 
-def test_cancelling_a_sale_back_or_a_missing_order_changes_nothing(store):
+def test_cancelling_a_sell_order_or_a_missing_order_changes_nothing(store):
     """The units of a sale back may have been bought again."""
     store.ask(purchase(side="sell"))
     assert (store.ask(cancel(1)).order.state, store.units("a")) == ("confirmed", (6, 0))
@@ -128,7 +128,7 @@ def test_a_backlog_of_holds_expires_in_several_log_entries(store):
     assert store.catalog.service.status()["holds_expired"] == 600
 
 
-def test_the_automatic_restock_waits_for_held_units():
+def test_a_sold_out_item_is_not_restocked_automatically_until_its_hold_is_confirmed():
     """A hold may still return its units to the stock."""
     store = WiredShop(restock=RestockPlan(below=1, level=7, interval_ms=100))
     store.ask(cart(("b", 1), hold_seconds=60))
@@ -160,7 +160,7 @@ def test_order_numbers_have_no_gaps_although_other_events_share_the_ledger(store
 
 
 @pytest.mark.parametrize("lost", [LedgerRows, TakeDecided])
-def test_a_cart_succeeds_once_although_its_response_or_its_ledger_row_is_lost(store, lost):
+def test_a_cart_is_ordered_once_if_the_catalogs_reply_or_streamed_ledger_row_is_lost(store, lost):
     """The lost message is sent again."""
     store.lost = lost
     assert store.ask(cart(("a", 2))) is None
@@ -206,7 +206,7 @@ def test_the_largest_carts_are_recorded_in_log_entries_below_one_mebibyte(store)
     assert max(map(len, store.orders.log)) < 1 << 20
 
 
-def test_a_write_behind_a_pending_topic_change_invalidates_no_cache_entry_early(store):
+def test_no_cache_entry_is_invalidated_before_commit_while_the_items_topic_change_is_pending(store):
     """Its cache keys would name the old topic."""
     store.race(edit("a", topic="z"), ChangeItem("a", 1, None, key()), to=store.catalog)
     assert store.catalog.context.early_keys[-1] == ()
@@ -214,7 +214,7 @@ def test_a_write_behind_a_pending_topic_change_invalidates_no_cache_entry_early(
     assert "topic:z" in store.catalog.context.early_keys[-1]
 
 
-def test_after_an_upgrade_the_feed_lists_the_items_before_the_old_sales():
+def test_the_upgrade_that_adds_the_event_feed_starts_it_with_the_items_and_then_older_orders():
     """Old orders can be retried as carts and cancelled."""
     store, old = WiredShop(level=1), purchase(quantity=2)
     store.ask(old)
@@ -230,7 +230,9 @@ def test_after_an_upgrade_the_feed_lists_the_items_before_the_old_sales():
     assert store.ask(shop.ReadFeed(1, "0" * 32)) == shop.CursorInvalid()
 
 
-def test_a_snapshot_keeps_holds_limits_and_rejections(store, tmp_path):
+def test_a_catalog_restored_from_a_snapshot_keeps_its_holds_customer_limits_and_rejections(
+    store, tmp_path
+):
     """The resumed replica reads its events from disk and decides as the leader does."""
     store.operate(edit("a", limit_per_customer=2))
     rejected = cart(("b", 1), ("a", 3), customer="c")

@@ -124,7 +124,7 @@ def test_a_leader_retries_the_ledger_length_query_until_the_read_times_out() -> 
 
 
 @pytest.mark.parametrize("level", ["linearizable", "primary"])
-def test_a_new_leader_reports_no_order_as_missing_before_it_has_verified_the_ledger(
+def test_a_new_order_leader_reports_an_order_as_missing_only_after_checking_with_the_catalog(
     level: str,
 ) -> None:
     """After a ledger mismatch the read fails, because the catalog may have lost orders."""
@@ -244,7 +244,7 @@ def test_a_lookup_by_key_fails_if_the_replica_cannot_confirm_that_it_is_up_to_da
     assert replica.none(FindOutcome)
 
 
-def test_in_sold_mode_a_lookup_finds_a_sale_before_it_is_recorded() -> None:
+def test_a_lookup_finds_an_unreplicated_order_if_only_the_catalog_must_commit_a_purchase() -> None:
     """The sale only has to continue the hash chain."""
     replica = Orders(sold=True)
     replica.see(heartbeat())
@@ -254,7 +254,9 @@ def test_in_sold_mode_a_lookup_finds_a_sale_before_it_is_recorded() -> None:
 
 
 @pytest.mark.parametrize("leading", [True, False])
-def test_in_recorded_mode_a_lookup_waits_until_the_sale_is_recorded(leading: bool) -> None:
+def test_a_lookup_waits_for_the_order_to_commit_if_both_services_must_commit_a_purchase(
+    leading: bool,
+) -> None:
     replica = registered() if leading else Orders(leading=False)
     replica.see(heartbeat())
     find(replica, "request-1")
@@ -274,7 +276,7 @@ def test_in_recorded_mode_a_lookup_waits_until_the_sale_is_recorded(leading: boo
     assert isinstance(replica.said().payload, Unavailable)
 
 
-def test_the_digest_reports_the_watermark_the_chain_and_the_units_per_item() -> None:
+def test_the_order_digest_has_the_ledger_length_the_last_hash_and_the_units_per_item() -> None:
     replica = registered()
     buy(replica, 1)
     replica.ask(AskOrderDigest())
@@ -287,7 +289,7 @@ def test_the_digest_reports_the_watermark_the_chain_and_the_units_per_item() -> 
 # --- the watch ---
 
 
-def test_the_service_follows_only_the_newest_catalog_leader() -> None:
+def test_the_order_service_tracks_the_newest_catalog_leader_and_ignores_other_heartbeats() -> None:
     """It ignores older epochs, followers, other roles and late heartbeats of another group."""
     replica = Orders()
     watch = replica.orders.watch
@@ -325,9 +327,7 @@ def test_a_pending_purchase_is_resubmitted_to_a_restored_catalog_after_registrat
     assert (follow.replica, follow.message) == (1, FollowLedger(0))
 
 
-def test_an_order_list_continues_from_recorded_to_unrecorded_sales_without_gap_or_duplicate() -> (
-    None
-):
+def test_an_order_list_has_the_committed_orders_and_then_the_uncommitted_ones_once_each() -> None:
     replica = sold(1, 2)
     replica.wait(RECORD_PAUSE_MS)
     replica.commit()

@@ -221,7 +221,7 @@ def test_a_new_leader_continues_after_the_orders_that_are_already_recorded() -> 
     assert service.numbers() == [5, 6]
 
 
-def test_sales_are_batched_for_one_pause_unless_the_batch_is_full() -> None:
+def test_sales_are_proposed_together_after_the_batching_delay_or_once_the_batch_is_full() -> None:
     """The pause is measured from the first sale of the batch."""
     service = leading(pause_ms=20.0)
     service.bring(SALES[0])

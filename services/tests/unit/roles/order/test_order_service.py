@@ -112,7 +112,7 @@ def test_concurrent_purchases_with_one_key_share_one_stock_deduction() -> None:
     assert replica.context.activity == ["bought book 1"]
 
 
-def test_a_retry_keeps_its_outcome_while_another_purchase_misuses_its_key() -> None:
+def test_a_retry_gets_its_own_outcome_while_a_different_purchase_with_its_key_conflicts() -> None:
     """Only the catalog knows which of the two used the key first."""
     replica = registered()
     replica.ask(purchase(quantity=9), "misuse")
@@ -137,7 +137,7 @@ def test_requests_with_one_key_keep_their_own_deadlines() -> None:
     assert len(replica.takes()) == 2
 
 
-def test_a_retry_queued_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
+def test_a_retry_of_a_timed_out_purchase_reports_unknown_if_the_catalog_is_overloaded() -> None:
     """The earlier attempt may still succeed."""
     replica = registered()
     replica.ask(purchase(), "first", 100)
@@ -151,7 +151,7 @@ def test_a_retry_queued_behind_an_unknown_outcome_gets_no_definite_failure() -> 
 
 
 @only_purchases
-def test_a_retry_queued_behind_a_timed_out_request_gets_the_order_as_new() -> None:
+def test_a_retry_is_not_marked_as_repeated_if_the_first_request_timed_out_while_it_waited() -> None:
     """No other response has reported the order."""
     replica, sale = registered(), sales_of(1, START + 5)[0]
     replica.ask(purchase(), "first", 100)
@@ -331,7 +331,7 @@ def test_a_redirect_to_a_newer_catalog_leader_is_followed_at_once() -> None:
     assert replica.call(TakeStock).replica == 2
 
 
-def test_a_stock_deduction_fenced_by_its_deadline_is_retried_with_a_new_deadline() -> None:
+def test_a_stock_deduction_that_the_catalog_finds_expired_is_resent_with_a_new_deadline() -> None:
     """The catalog decided nothing, so the same key can be sent again."""
     replica = registered()
     replica.ask(purchase(), within_ms=400)
@@ -341,7 +341,7 @@ def test_a_stock_deduction_fenced_by_its_deadline_is_retried_with_a_new_deadline
     assert again.deadline_stamp == START + 90_400
 
 
-def test_a_deduction_deadline_is_at_most_30_seconds_after_the_known_catalog_time() -> None:
+def test_a_stock_deduction_expires_at_most_30_seconds_after_the_last_known_catalog_time() -> None:
     """The replica's own clock plays no part."""
     replica = registered(clock=5)
     replica.see(heartbeat(stamp=START + 3))
@@ -394,7 +394,7 @@ def test_a_buy_only_shop_rejects_a_sale_back() -> None:
     assert replica.none(TakeStock)
 
 
-def test_the_catalog_latency_ends_when_the_sale_first_arrives() -> None:
+def test_the_catalog_timing_in_the_reply_is_measured_to_the_first_arrival_of_the_sale() -> None:
     """The ledger stream may deliver the sale again while its order waits to commit."""
     replica = registered()
     replica.ask(purchase(1))

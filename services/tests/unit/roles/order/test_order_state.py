@@ -73,7 +73,7 @@ def test_starting_from_empty_data_or_an_empty_snapshot_clears_the_state() -> Non
         assert state.pieces_text() == "{}"
 
 
-def test_a_restore_takes_the_later_of_the_backup_time_and_the_time_of_the_newest_order() -> None:
+def test_a_restored_state_takes_its_time_from_the_later_of_the_backup_and_its_last_order() -> None:
     plain = old_snapshot(with_orders(3))
     for stamp, expected in ((SALES[2].stamp + 9, SALES[2].stamp + 9), (0, SALES[2].stamp)):
         state = OrderState()

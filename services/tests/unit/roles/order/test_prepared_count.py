@@ -37,7 +37,7 @@ def finalized_sale(level, seed, prepare_every):
 
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("level", [5, 6])
-def test_replicas_agree_after_an_upgrade_however_many_orders_each_counted_in_advance(
+def test_the_state_after_an_upgrade_is_the_same_however_many_orders_were_scanned_in_advance(
     level, seed, monkeypatch
 ):
     """The digest covers the ledger's rows."""
@@ -48,7 +48,9 @@ def test_replicas_agree_after_an_upgrade_however_many_orders_each_counted_in_adv
     assert len(digests) == 1
 
 
-def test_a_follower_that_counted_in_advance_reads_only_the_new_rows_at_the_upgrade(monkeypatch):
+def test_a_follower_that_scanned_the_ledger_before_an_upgrade_reads_only_newer_rows_during_it(
+    monkeypatch,
+):
     shop, read = venue(level=5), []
     shop.race(*[cart(("regular", 1), ("vip", 1)) for _ in range(9)])
     change(shop, vip={"uses": HALL})

@@ -31,7 +31,7 @@ def elect_successor(store, sold):
     return former
 
 
-def test_a_retry_at_a_new_leader_is_not_reported_as_a_new_purchase(sold):
+def test_a_client_retry_at_a_new_order_leader_gets_a_reply_marked_as_repeated(sold):
     """The retry is waiting at the new leader when the sale arrives, and a later cancellation of the
     order would not have arrived yet."""
     store, request = WiredShop(sold=sold), purchase()
@@ -43,7 +43,7 @@ def test_a_retry_at_a_new_leader_is_not_reported_as_a_new_purchase(sold):
     assert store.replies["retry"].repeated
 
 
-def test_an_isolated_leader_does_not_report_a_sale_from_before_the_retry_as_new(sold):
+def test_an_isolated_order_leader_marks_its_reply_as_repeated_if_the_sale_predates_the_retry(sold):
     """The first attempt has timed out. Meanwhile, a successor could have cancelled the order."""
     store, request = WiredShop(sold=sold), purchase()
     store.wait(1)
@@ -60,8 +60,7 @@ def test_an_isolated_leader_does_not_report_a_sale_from_before_the_retry_as_new(
     assert store.replies["retry"].repeated
 
 
-def test_a_purchase_that_the_leader_resubmitted_is_still_reported_as_new(sold):
-    """The leader's own attempts do not make the purchase a retry."""
+def test_a_reply_is_not_marked_as_repeated_if_only_the_order_leader_retried_the_purchase(sold):
     store, request = WiredShop(sold=sold), purchase()
     store.lost = (LedgerRows, TakeDecided)
     assert store.ask(request) is None
@@ -71,7 +70,7 @@ def test_a_purchase_that_the_leader_resubmitted_is_still_reported_as_new(sold):
     assert not store.replies[0].repeated
 
 
-def test_a_purchase_is_reported_as_new_after_the_catalog_time_goes_back(sold):
+def test_a_new_purchase_is_not_marked_as_repeated_after_the_catalogs_clock_goes_back(sold):
     """After a backward clock step, a restarted catalog resumes behind its last heartbeat."""
     store = WiredShop(sold=sold)
     store.wait(15_000)
@@ -99,7 +98,9 @@ def lose_the_response(store, request, meanwhile):
     return store.replies["resubmitted"]
 
 
-def test_a_resubmitted_confirmation_of_an_order_cancelled_meanwhile_has_an_unknown_outcome(sold):
+def test_a_confirmation_has_an_unknown_outcome_if_its_reply_is_lost_and_the_order_is_cancelled(
+    sold,
+):
     """A rejection would claim that the confirmation had no effect. A later request is rejected."""
     store = WiredShop(sold=sold)
     store.ask(cart(("a", 1), hold_seconds=60))
@@ -108,7 +109,9 @@ def test_a_resubmitted_confirmation_of_an_order_cancelled_meanwhile_has_an_unkno
     assert store.ask(confirm(1)).order.state == "cancelled"
 
 
-def test_a_resubmitted_request_keeps_a_definite_outcome_if_that_outcome_is_unambiguous(sold):
+def test_a_lost_reply_still_gives_a_definite_outcome_for_a_cancellation_or_a_no_op_confirmation(
+    sold,
+):
     """Either the outcome reports success, or no earlier attempt can have taken effect."""
     store = WiredShop(sold=sold)
     store.ask(cart(("a", 1)))

@@ -33,7 +33,7 @@ def report(shop, *items):
     return shop.ask(reports.ReadSales(shop.catalog.context.clock, 0, 0, items))
 
 
-def test_revenue_follows_confirmations_cancellations_and_replacements(shop):
+def test_revenue_rises_with_confirmations_and_falls_with_cancellations_and_partial_refunds(shop):
     """Holds and used units earn nothing, and an order keeps its price."""
     shop.ask(cart(("early", 3), ("hall", 1)))
     shop.ask(cart(("late", 2), hold_seconds=60))
@@ -84,8 +84,9 @@ def test_the_sales_report_equals_the_sum_of_the_orders(seed):
         assert [at for _, at in history] == sorted(at for _, at in history)
 
 
-def test_a_report_on_a_long_ledger_is_computed_over_several_steps(shop, monkeypatch):
-    """A report that runs out of time says how far it got, and the next one continues."""
+def test_a_sales_report_that_runs_out_of_time_is_partial_and_the_next_report_completes_it(
+    shop, monkeypatch
+):
     monkeypatch.setattr(sales_tally, "PAGE_ROWS", 2)
     for _ in range(9):
         shop.ask(cart(("early", 1)))
@@ -136,7 +137,7 @@ def test_daily_sales_are_grouped_by_the_time_zone_of_the_viewer():
     assert found.start_s + DAY * (len(found.points) - 1) == 101 * DAY - 2 * HOUR
 
 
-def test_merging_old_seconds_of_the_sales_series_changes_no_chart(monkeypatch):
+def test_compacting_old_per_second_sales_counts_does_not_change_the_chart_points(monkeypatch):
     """Memory grows with the quarter hours of a long sale, not with its seconds."""
     thinned, exact = SalesSeries(), SalesSeries()
     for series, kept in ((thinned, sales_series.EXACT_SECONDS), (exact, DAY)):

@@ -42,7 +42,7 @@ def test_six_sales_are_released_in_order_whatever_their_arrival_order() -> None:
 
 
 @pytest.mark.parametrize("broken", [5, BUFFER_LIMIT + 100])
-def test_a_batch_is_accepted_up_to_a_broken_chain_or_a_full_buffer(broken):
+def test_the_sequencer_accepts_sales_up_to_the_first_wrong_hash_or_until_its_buffer_is_full(broken):
     """The lowest numbers are kept, in whichever order they arrive."""
     sales, sequencer = list(SALES), SaleSequencer()
     sales[broken] = replace(sales[broken], chain="0" * 32)
@@ -74,7 +74,7 @@ def test_a_buffered_sale_is_found_only_if_no_earlier_sale_is_missing() -> None:
     assert (sequencer.sale(2), sequencer.find("request-2")) == (None, None)
 
 
-def test_a_sequencer_that_starts_at_a_watermark_rejects_recorded_sales() -> None:
+def test_a_sequencer_that_starts_after_sale_4_rejects_sale_4_and_accepts_sale_5() -> None:
     sequencer = SaleSequencer(4, SALES[3].chain)
     assert not sequencer.add(SALES[3])
     assert sequencer.add(SALES[4])
@@ -94,7 +94,7 @@ def test_a_sale_from_another_ledger_is_never_released() -> None:
     assert sequencer.ready() == SALES[1:2]
 
 
-def test_a_rewind_releases_the_unrecorded_sales_again_in_order() -> None:
+def test_rewinding_the_sequencer_makes_it_return_the_uncommitted_sales_again_in_order() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[:5]:
         sequencer.add(sale)
@@ -106,7 +106,7 @@ def test_a_rewind_releases_the_unrecorded_sales_again_in_order() -> None:
     check_window(sequencer)
 
 
-def test_recording_beyond_a_gap_releases_the_sales_that_waited_behind_it() -> None:
+def test_a_buffered_sale_becomes_ready_when_the_missing_sales_before_it_are_committed() -> None:
     sequencer = SaleSequencer()
     sequencer.add(SALES[0])
     sequencer.add(SALES[4])

@@ -44,7 +44,7 @@ def spaced_row(store):
 
 
 @pytest.mark.parametrize("direct", [False, True], ids=["stream", "response"])
-def test_a_row_is_verified_and_stored_without_being_encoded_again(direct):
+def test_the_order_service_verifies_and_stores_a_ledger_row_without_reencoding_its_text(direct):
     """Its record decodes with a default, as it would after a field was added."""
     store = WiredShop()
     store.wait(100)
@@ -70,7 +70,7 @@ def test_a_row_whose_text_was_altered_is_a_ledger_mismatch():
 
 
 @pytest.mark.parametrize("level", [OLDER_LEVEL, ROWS_LEVEL, levels.NEWEST])
-def test_rows_are_sent_and_recorded_as_text_from_level_5(level):
+def test_ledger_rows_are_sent_and_replicated_as_raw_text_from_feature_level_5(level):
     """Release 0.2.0 must be able to read every message and entry until the upgrade is final."""
     store = WiredShop(level=level)
     trade(store)
@@ -81,7 +81,7 @@ def test_rows_are_sent_and_recorded_as_text_from_level_5(level):
     assert texts(store.order_state) == texts(store.state)
 
 
-def test_orders_are_recorded_while_only_the_catalog_has_the_newest_level():
+def test_orders_are_recorded_while_the_order_service_is_at_a_lower_feature_level_than_the_catalog():
     """The order group follows the catalog's level with a delay."""
     store = WiredShop(level=OLDER_LEVEL)
     store.catalog.context.propose(None, wire.encode(SetLevel(levels.NEWEST)))
@@ -93,7 +93,7 @@ def test_orders_are_recorded_while_only_the_catalog_has_the_newest_level():
     assert texts(store.order_state) == texts(store.state)
 
 
-def test_a_log_entry_with_text_rows_is_unsupported_below_level_5():
+def test_a_log_entry_with_raw_text_ledger_rows_is_unsupported_below_feature_level_5():
     """A replica of an older level would have stopped at this entry."""
     with pytest.raises(wire.Unsupported):
         OrderState().apply(1, wire.encode(RecordRows(())))

@@ -41,7 +41,7 @@ def test_availability_lists_each_requested_item_once_in_request_order(store):
         assert [(each["item"], each["available"], each["price"]) for each in items] == expected
 
 
-def test_a_sold_out_item_reports_may_return_only_while_enough_units_are_held(store):
+def test_a_sold_out_item_is_flagged_as_possibly_returning_only_while_enough_units_are_held(store):
     """The holds are on item `a`, whose units item `b` uses."""
     assert look(store) == (2, None, False)
     store.shop.ask(cart(("a", 4), hold_seconds=60))
@@ -54,7 +54,7 @@ def test_a_sold_out_item_reports_may_return_only_while_enough_units_are_held(sto
     assert look(store) == (2, None, False)
 
 
-def test_an_item_stays_available_when_the_item_that_it_uses_is_not_on_sale(store):
+def test_an_item_stays_available_when_its_shared_capacity_item_is_not_on_sale(store):
     """A ticket uses the units of a hall, which is usually not on sale itself."""
     configure(store, "a", on_sale=False, sale_ends_at=1)
     assert (look(store, "a"), look(store)) == ((0, "not_on_sale", False), (2, None, False))
@@ -93,7 +93,7 @@ def test_a_repeated_availability_read_is_a_cache_hit_and_calls_no_replica(store,
         assert store.take_calls() == calls
 
 
-def test_an_item_is_not_on_sale_when_an_item_that_it_uses_is_missing(store):
+def test_an_item_is_not_on_sale_when_its_shared_capacity_item_is_missing(store):
     """A recovery can lose the used item."""
     inventory = store.shop.state.inventory
     inventory.edit(inventory["b"], editing(shop.ItemEdit("b"), {"uses": (("lost", 1),)}))

@@ -71,7 +71,9 @@ def test_an_invalid_capacity_or_stock_returns_400_with_the_field_and_changes_not
     assert units(send(store, "GET /v1/items")["items"][-1]) == (3, 3, 0)
 
 
-def test_availability_reports_may_return_only_if_releasing_holds_would_free_capacity(store):
+def test_a_sold_out_item_is_flagged_as_possibly_returning_only_if_releasing_holds_frees_capacity(
+    store,
+):
     """The hold predates the item's move into the hall, so it deducted none of the hall's stock."""
 
     def may_return(capacity):

@@ -94,7 +94,7 @@ def test_a_cart_over_the_purchase_rate_limit_returns_429():
     assert [each.status_code for each in responses] == [201, 429]
 
 
-def test_every_cart_is_metered_but_only_a_successful_cart_is_noted_as_acknowledged():
+def test_sales_metrics_count_a_rejected_cart_but_only_a_successful_one_is_tracked_for_loss():
     """The check for lost orders depends on the acknowledgements."""
     frontend, count, acknowledged = cart_frontend(), Mock(), []
     gate, meter = RequestPermits(1).line(), SalesMeter(count=count)
@@ -118,7 +118,7 @@ def test_every_cart_is_metered_but_only_a_successful_cart_is_noted_as_acknowledg
         (SALE, Scope.PUBLIC, CART_KEY, True, (CART_KEY, None, True)),
     ],
 )
-def test_an_orders_key_customer_and_ownership_depend_on_the_callers_scope_and_key(
+def test_the_callers_token_and_key_decide_if_they_own_an_order_and_see_its_key_and_customer(
     order, scope, key, keys_private, expected
 ):
     """Only a secret key proves ownership. A caller who cannot cancel an order must never see a
@@ -188,7 +188,7 @@ def test_a_frontend_with_an_outdated_feature_level_never_shows_a_cancelled_order
         assert "confirmed" not in response.text
 
 
-def test_without_a_catalog_majority_a_cart_read_returns_503_and_a_purchase_omits_its_state(
+def test_without_a_catalog_majority_reading_a_cart_gets_503_and_reading_a_purchase_omits_its_state(
     monkeypatch,
 ):
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
@@ -219,7 +219,7 @@ def test_a_telemetry_error_is_logged_and_the_order_still_succeeds(broken, monkey
     assert any(each.exc_info for each in caplog.records)
 
 
-def test_an_order_succeeds_and_stops_counting_as_waiting_when_its_callbacks_raise():
+def test_an_order_succeeds_and_is_not_left_pending_when_its_monitoring_callbacks_raise():
     """An order that kept waiting would count as write downtime."""
     meter = SalesMeter(count=(broken := Mock(side_effect=KeyError)))
     writer = Writer(cart_frontend().cluster, RequestPermits(1).line(), 30_000, meter, broken)

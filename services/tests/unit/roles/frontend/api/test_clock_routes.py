@@ -7,7 +7,9 @@ from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.upgrading_frontend import finalized_frontend
 
 
-def test_a_clock_reset_responds_only_after_cached_cluster_times_have_expired(monkeypatch):
+def test_a_clock_reset_responds_only_after_the_frontends_cached_catalog_time_has_expired(
+    monkeypatch,
+):
     """Availability that is read afterwards therefore uses the new time."""
     shop = finalized_frontend(ClockReport(9_000, 2_000, 0, 0, (), 0, ()))
     monkeypatch.setattr(SYSTEM, "sleep_ms", shop.clock.sleep_ms)

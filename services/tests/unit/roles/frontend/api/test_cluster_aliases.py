@@ -36,7 +36,7 @@ def test_the_cluster_status_and_its_event_stream_include_the_deprecated_fields(s
         ("shutting_down", "shutting_down", "leaving"),
     ],
 )
-def test_a_renamed_change_is_repeated_under_its_old_name_in_the_stream_but_not_the_history(
+def test_a_renamed_cluster_event_is_also_streamed_under_its_old_name_but_not_stored_under_it(
     shop, flag, new, old
 ):
     """A client that resumes after the change does not receive the duplicate again."""

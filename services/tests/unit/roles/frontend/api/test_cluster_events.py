@@ -55,7 +55,7 @@ def test_a_new_stream_sends_the_cluster_status_at_once_and_then_live_changes(
     assert shop.live.feed.viewers == 0
 
 
-def test_the_feed_builds_its_state_once_per_publication_and_only_if_it_has_viewers() -> None:
+def test_the_stream_builds_the_cluster_status_once_per_update_and_only_if_it_has_clients() -> None:
     feed, make = Feed(2), Mock(return_value=b"state")
     feed.publish_lazily([], make)
     assert make.call_count == 0

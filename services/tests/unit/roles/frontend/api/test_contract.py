@@ -281,7 +281,7 @@ def test_the_openapi_schema_and_the_text_validator_accept_the_same_topics(text: 
 
 
 @pytest.mark.parametrize(("used", "valid"), [("hall", True), ("a hall", False)])
-def test_the_openapi_schema_accepts_only_valid_item_ids_in_the_uses_field(
+def test_the_openapi_schema_accepts_only_valid_item_ids_as_shared_capacity_items(
     used: str, valid: bool
 ) -> None:
     """The patterns must also work in JavaScript, which has no anchors but ^ and $."""

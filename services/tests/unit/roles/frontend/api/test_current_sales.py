@@ -37,7 +37,9 @@ def listed(frontend, query="select=current"):
     return [each["item"]["item"] for each in sales["items"]], sales.get("open_items")
 
 
-def test_overbooked_and_open_items_are_listed_before_the_best_sellers(frontend):
+def test_the_current_sales_report_lists_overbooked_and_on_sale_items_before_the_best_sellers(
+    frontend,
+):
     """The default selection is unchanged, and the hall stays listed after its event closes."""
     shop = frontend.shop
     assert listed(frontend) == (OLD[:10], 0)
@@ -52,7 +54,7 @@ def test_overbooked_and_open_items_are_listed_before_the_best_sellers(frontend):
     assert listed(frontend) == (["hall", *OLD[:10]], 0)
 
 
-def test_an_item_counts_as_open_only_during_its_sale_window(frontend):
+def test_the_current_sales_report_counts_an_item_as_on_sale_only_during_its_sale_window(frontend):
     """A scheduled sale is already listed before its window opens."""
     now = frontend.shop.catalog.context.clock
     window = {"sale_starts_at": now + 100, "sale_ends_at": now + 200}
@@ -63,7 +65,7 @@ def test_an_item_counts_as_open_only_during_its_sale_window(frontend):
         frontend.wait(100)
 
 
-def test_a_truncated_list_keeps_the_overbooked_item_and_the_newest_open_items(frontend):
+def test_a_truncated_sales_report_keeps_the_overbooked_item_and_the_newest_items_on_sale(frontend):
     """Thirty halls have uncounted units, and only the oldest hall is overbooked."""
     shop, gigs = frontend.shop, [f"gig-{number}" for number in range(30)]
     create(shop, **{f"hall-{name}": (place, CLOSED) for place, name in enumerate(gigs)})
@@ -75,7 +77,7 @@ def test_a_truncated_list_keeps_the_overbooked_item_and_the_newest_open_items(fr
     assert [name for name in names if name in gigs] == gigs[:9:-1]
 
 
-def test_the_current_sales_scan_rereads_only_blocks_with_an_edited_item(frontend):
+def test_the_scan_for_items_on_sale_rereads_only_the_part_of_the_catalog_that_was_edited(frontend):
     """The scan takes one step for each block of items that it reads."""
     shop = frontend.shop
 
@@ -90,7 +92,9 @@ def test_the_current_sales_scan_rereads_only_blocks_with_an_edited_item(frontend
 
 
 @pytest.mark.parametrize("query", ["select=all", "select=current&items=a"])
-def test_select_is_rejected_if_it_is_unknown_or_combined_with_items(frontend, query):
+def test_the_sales_report_rejects_a_select_parameter_that_is_unknown_or_combined_with_items(
+    frontend, query
+):
     assert frontend.client.get(f"/v1/sales?{query}", headers=OPERATOR).json["field"] == "select"
 
 

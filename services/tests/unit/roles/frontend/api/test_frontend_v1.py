@@ -220,7 +220,7 @@ def test_orders_are_sent_directly_to_the_order_leader(shop: Frontend) -> None:
         ({"item": "99", "quantity": 1}, 404, "not-found", "refused"),
     ],
 )
-def test_a_rejected_order_returns_a_definite_error_and_its_key_keeps_the_outcome(
+def test_a_rejected_order_returns_a_definite_error_and_a_lookup_by_its_key_shows_it_refused(
     shop: Frontend, body: object, status: int, slug: str, state: str
 ) -> None:
     answer = order(shop.client, body)

@@ -30,7 +30,9 @@ def confirm(store, number, named="", header="", token=None):
 
 
 @pytest.mark.parametrize("private", [False, True])
-def test_a_confirmation_has_the_same_result_at_feature_levels_5_and_6(private):
+def test_confirming_with_a_right_wrong_or_missing_key_gives_the_same_result_at_levels_5_and_6(
+    private,
+):
     """Below level 6 the frontend checks the order's key, and from level 6 the catalog does."""
     old, new = selling(5, private=private), selling(6, private=private)
     statuses = set()

@@ -68,7 +68,9 @@ WRITES = [("", ORDER), ("/1/confirm", b""), ("/1/cancel", b"")]
 
 
 @pytest.mark.parametrize(("path", "body"), WRITES)
-def test_a_write_is_routed_authorized_and_admitted_once(serve, monkeypatch, path, body):
+def test_route_matching_the_token_check_and_queue_admission_each_run_once_per_write(
+    serve, monkeypatch, path, body
+):
     """This holds even if the write makes several calls and the rate limit exempts some tokens."""
     shop = cart_frontend(purchases=9, sell_token="s", ordering_needs_token=True)
     server, headers = serve(shop), JSON | {"Authorization": "Bearer s"}
@@ -177,7 +179,7 @@ def test_a_read_that_times_out_is_retried_at_another_replica(serve):
     assert first != second
 
 
-def test_a_repeated_edition_read_bypasses_flask_and_keeps_the_editions_error_format(serve):
+def test_a_repeated_toy_store_read_bypasses_flask_and_keeps_the_toy_stores_error_format(serve):
     """An edition adds its own routes, such as `/products/1`, and its own error format."""
     shop = make_frontend(edition="toys", timeout_ms=20)
     server, read = serve(shop), request("GET /products/1")
@@ -208,7 +210,9 @@ def test_a_head_request_for_events_returns_200_without_long_polling(serve, monke
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
 
 
-def test_the_deprecated_fast_path_places_valid_orders_and_passes_on_malformed_bodies(monkeypatch):
+def test_the_deprecated_wsgi_purchase_handler_places_valid_orders_and_skips_malformed_bodies(
+    monkeypatch,
+):
     built = []
     monkeypatch.setattr(
         frontends, "create_app", lambda each: built.append(each) or create_app(each)

@@ -47,7 +47,7 @@ def tickets(prefix, count):
         {"item": "hall", "title": "Main hall"},
     ],
 )
-def test_previewing_a_change_that_affects_no_other_item_takes_as_many_calls_for_300_seats_as_1(
+def test_previewing_an_edit_that_affects_one_item_takes_as_many_replica_calls_for_300_seats_as_1(
     change,
 ):
     assert Store(300).calls(change) == Store(1).calls(change)

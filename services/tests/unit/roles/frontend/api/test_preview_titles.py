@@ -47,7 +47,7 @@ def preview():
         ({"item": "id-lunch", "stock": 50}, ["Lunch"]),
     ],
 )
-def test_preview_texts_name_items_by_title_and_the_response_maps_every_id_to_a_title(
+def test_an_edit_preview_describes_effects_by_item_title_and_maps_every_id_to_its_title(
     preview, change, titles
 ):
     """The web UI needs no other request to show the preview without ids."""

@@ -37,7 +37,7 @@ class Store(WiredFrontend):
         return [(each["number"], each["state"], each.get("reference")) for each in orders]
 
 
-def test_a_reference_is_visible_exactly_where_the_customer_name_is_visible():
+def test_an_orders_reference_field_is_shown_to_exactly_the_callers_who_see_its_customer():
     """A token or the order's key shows both, and anyone else sees neither."""
     store, own = Store(), new_request_id()
     assert store.place(own, customer="ann", reference="r-1").json["reference"] == "r-1"

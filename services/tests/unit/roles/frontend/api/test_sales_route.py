@@ -49,7 +49,9 @@ def test_sales_of_named_items_are_reported_without_listing_the_catalog(shop):
     assert (count(shop, QueryTopic), count(shop, ReadSales)) == (0, 1)
 
 
-def test_a_missing_used_item_returns_404_only_if_the_request_names_it(shop):
+def test_the_sales_report_returns_404_for_a_missing_shared_capacity_item_only_if_it_is_requested(
+    shop,
+):
     """A recovery can lose an item that another item uses."""
     ticket = with_item_values(ItemState("0", "A", "", 100, 5), {"uses": (("hall", 1),)})
     shop.store.items["0"] = details_of(ticket, 7)

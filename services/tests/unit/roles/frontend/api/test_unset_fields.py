@@ -60,7 +60,9 @@ class Shop:
 
 @every_route
 @pytest.mark.parametrize("unset", [UNSET_0_3, UNSET_0_4, UNSET], ids=["0.3", "0.4", "0.5"])
-def test_an_edit_whose_unset_nulls_would_remove_rules_returns_400_and_writes_nothing(route, unset):
+def test_an_edit_with_null_for_every_unset_field_returns_400_if_it_would_erase_item_settings(
+    route, unset
+):
     """This also holds for an edit that sets one of the rules."""
     shop = Shop(**RULES)
     before = shop.items()
@@ -73,7 +75,9 @@ def test_an_edit_whose_unset_nulls_would_remove_rules_returns_400_and_writes_not
 
 
 @every_route
-def test_an_edit_whose_unset_nulls_would_remove_a_single_rule_returns_400(route):
+def test_an_edit_with_null_for_every_unset_field_returns_400_even_if_it_erases_only_one_setting(
+    route,
+):
     """The hall would lose its capacity, and the ticket its `uses`. The ticket's own capacity is
     set to its current value."""
     shop = Shop(capacity=8, uses={"hall": 1})
@@ -81,14 +85,14 @@ def test_an_edit_whose_unset_nulls_would_remove_a_single_rule_returns_400(route)
     assert shop.change(route, "early", UNSET | {"capacity": 8}).status_code == 400
 
 
-def test_resending_a_sale_window_returns_400_if_unset_nulls_would_remove_uses():
+def test_resending_a_sale_window_with_other_fields_null_gets_400_if_it_erases_shared_capacity():
     """A script may set both times on every run and know nothing of the hall."""
     shop = Shop(uses={"hall": 1}, **WINDOW)
     assert shop.change("single", "early", UNSET | WINDOW).status_code == 400
 
 
 @pytest.mark.parametrize("level", [5, 6])
-def test_unset_nulls_do_not_remove_rules_at_feature_levels_5_and_6(level):
+def test_an_edit_with_null_for_every_unset_field_erases_no_setting_at_feature_levels_5_and_6(level):
     """Before the upgrade is finalized, the frontend reads items in another way."""
     shop = Shop(level, **OLD_RULES)
     assert shop.change("single", "early", UNSET | {"price": 150}).status_code == 400
@@ -97,7 +101,7 @@ def test_unset_nulls_do_not_remove_rules_at_feature_levels_5_and_6(level):
 
 
 @every_route
-def test_unset_nulls_that_remove_no_rule_are_accepted(route):
+def test_an_edit_with_null_for_every_unset_field_is_accepted_if_it_erases_no_setting(route):
     """The item has no rules, or the edit repeats the item's rules."""
     shop = Shop(capacity=8, uses={"hall": 1})
     for item, rules in (("b", {}), ("early", shop.rules())):
@@ -117,7 +121,7 @@ def test_unset_nulls_that_remove_no_rule_are_accepted(route):
         *((UNSET | RULES | {name: None}, [name]) for name in RULES),
     ],
 )
-def test_an_edit_that_deliberately_removes_rules_is_accepted(route, body, removed):
+def test_an_edit_that_deliberately_clears_item_settings_is_accepted(route, body, removed):
     """The last cases are from a client that sends every field, and has copied the other rules."""
     shop = Shop(**RULES)
     assert shop.change(route, "early", body).status_code == 200
@@ -125,7 +129,7 @@ def test_an_edit_that_deliberately_removes_rules_is_accepted(route, body, remove
 
 
 @every_route
-def test_an_edit_of_an_unknown_item_with_unset_nulls_returns_404(route):
+def test_an_edit_with_null_for_every_unset_field_returns_404_for_an_unknown_item(route):
     assert Shop().change(route, "none", UNSET | {"price": 1}).status_code == 404
 
 
@@ -139,7 +143,9 @@ def test_the_openapi_document_has_no_name_clashes_and_marks_edit_fields_omitempt
         assert omitted == schema["properties"].keys() - {"item"}
 
 
-def test_an_editions_reference_to_the_old_openapi_parameter_name_still_resolves(monkeypatch):
+def test_a_ref_to_the_old_name_of_the_item_parameter_still_resolves_in_the_openapi_document(
+    monkeypatch,
+):
     """The document of 0.6.0 named the parameter `Item`."""
     text = """paths: {"/x/{item}": {get: {responses: {},
       parameters: [{$ref: "#/components/parameters/Item"}]}}}"""

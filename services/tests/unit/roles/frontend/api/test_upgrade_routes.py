@@ -40,7 +40,7 @@ def test_the_cluster_status_has_no_feature_level_before_the_first_commit():
     assert frontend.client.get("/v1/cluster").json["feature_level"] is None
 
 
-def test_finalizing_waits_until_every_catalog_replica_has_finished_its_preparatory_count():
+def test_finalizing_an_upgrade_is_rejected_until_the_catalog_replicas_have_scanned_old_orders():
     """A replica of 0.5.0 cannot be asked for its progress, so it is skipped."""
     frontend, percents = upgrading_frontend(), {1: 40, 2: COMPLETE}
     frontend.cluster._clock, raise_level = frontend.clock, frontend.connections.rule
