@@ -78,7 +78,7 @@ class World:
             frontend.connections.heartbeat("catalog", replica, leading=True, epoch=epoch)
 
 
-def test_the_initial_state_is_known_but_is_not_listed_as_a_change() -> None:
+def test_the_history_knows_the_initial_leader_and_health_but_lists_no_changes() -> None:
     world = World(0, 1)
     world.run(3_000)
     first = world.frontends[0].observer
@@ -195,7 +195,7 @@ def test_an_externally_observed_kill_enters_the_history_with_its_own_timestamp()
     assert (change.at, change.what, change.replica) == (at, "kill", 2)
 
 
-def test_a_group_that_loses_its_leader_is_logged_as_having_no_leader(
+def test_a_frontend_writes_a_no_leader_log_line_when_a_group_loses_its_leader(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     """The log must not name a leader with the id -1."""

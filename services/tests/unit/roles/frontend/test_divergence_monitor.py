@@ -88,7 +88,7 @@ def test_a_diverged_replica_stays_reported_while_it_lags_or_does_not_respond(gro
     assert group.diverged_at(45, 45) == [2]
 
 
-def test_a_rebuilt_replica_is_not_reported_before_or_after_its_state_transfer(group):
+def test_a_rebuilt_replica_is_no_longer_reported_as_diverged_even_before_its_state_transfer(group):
     group.corrupt(2)
     assert group.diverged_at(40, 40, 40) == [2]
     group.replace(2, "second")
@@ -98,7 +98,7 @@ def test_a_rebuilt_replica_is_not_reported_before_or_after_its_state_transfer(gr
     assert group.diverged_at(70, 70, 70) == []
 
 
-def test_a_restored_group_is_not_compared_with_its_predecessor(group):
+def test_a_replica_of_a_restored_group_is_not_reported_for_differing_from_the_old_group(group):
     """It has different states at the same indexes."""
     assert group.diverged_at(40, 40, 40) == []
     group.replace(0, "second", "restored")

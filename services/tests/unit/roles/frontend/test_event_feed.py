@@ -196,7 +196,7 @@ def test_long_polls_at_one_cursor_share_replica_reads_and_no_read_is_made_once_t
 
 
 @pytest.mark.parametrize("hint", [LedgerLength(0), LedgerLength(1), LedgerLength(9), None])
-def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, hint):
+def test_a_wrong_or_missing_feed_length_hint_neither_ends_a_long_poll_nor_hides_events(bench, hint):
     """Only the linearizable read decides."""
     bench.hint = hint
     poll = bench.park()
@@ -230,7 +230,7 @@ def test_an_invalidated_cursor_ends_a_waiting_poll_with_cursor_gone(bench):
         bench.resume(poll)
 
 
-def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
+def test_a_long_poll_over_the_limit_is_rejected_unless_it_has_events_to_return_at_once(bench):
     """An ended poll frees its slot."""
     polls = [bench.park() for _ in range(3)]
     with pytest.raises(errors.Overloaded):

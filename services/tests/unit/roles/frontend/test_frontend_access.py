@@ -48,10 +48,10 @@ def test_retries_of_accepted_purchases_are_exempt_from_the_rate_limit() -> None:
 
 
 @pytest.mark.parametrize("path", ["/orders/1", "/orders?order_number=1", "/v1/orders/1"])
-def test_reading_a_private_order_with_an_invalid_bearer_token_gets_401_despite_a_key(
+def test_reading_a_missing_private_order_gets_401_with_a_bad_bearer_token_but_404_with_basic_auth(
     path: str,
 ) -> None:
-    """The response does not depend on whether the order exists."""
+    """The bearer token is rejected although the request has a key and the order does not exist."""
     client = make_frontend(private=True, edition="toys").client
     for scheme, status in (("Bearer", 401), ("Basic", 404)):
         headers = {"Authorization": f"{scheme} stale", "Idempotency-Key": "k" * 16}

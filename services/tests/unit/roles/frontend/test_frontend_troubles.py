@@ -128,7 +128,7 @@ def test_without_a_majority_a_local_read_succeeds_and_a_default_read_gets_503(
         errors.Abandoned(),
     ],
 )
-def test_a_failed_purchase_is_retried_with_the_same_idempotency_key(
+def test_the_frontend_retries_a_purchase_with_the_same_idempotency_key_after_a_transient_error(
     shop: Frontend, trouble: object
 ) -> None:
     first_then_store(shop, trouble, trouble)
@@ -161,7 +161,7 @@ def test_without_a_leader_a_purchase_is_not_sent_and_gets_a_definite_503(shop: F
 
 
 @in_vain
-def test_a_rejection_after_an_indefinite_attempt_is_reported_as_outcome_unknown(
+def test_an_overload_error_after_an_indefinite_attempt_is_reported_as_outcome_unknown(
     shop: Frontend,
 ) -> None:
     """The first attempt may have made the purchase."""
@@ -214,7 +214,7 @@ def test_the_openapi_error_schema_requires_a_scope_field_with_the_value_this_req
     assert "scope" in problem["required"]
 
 
-def test_an_overloaded_purchase_gets_503_with_retry_after_and_is_not_retried(
+def test_a_purchase_that_an_overloaded_leader_rejects_gets_503_with_retry_after_and_is_not_retried(
     shop: Frontend,
 ) -> None:
     """A retry would make the overload worse."""
@@ -252,7 +252,7 @@ def waiting_rule(shop: Frontend, then: Callable[[], None]) -> None:
     shop.connections.rule = rule
 
 
-def test_a_purchase_in_flight_is_resent_when_a_newer_leader_appears(shop: Frontend) -> None:
+def test_a_purchase_in_flight_is_resent_when_a_newer_order_leader_appears(shop: Frontend) -> None:
     """PROTOCOL 3.5: a stalled leader must not block the thread."""
     waiting_rule(shop, lambda: shop.connections.heartbeat("order", 1, epoch=2, leading=True))
     assert order(shop.client, BODY).status_code in (200, 201)
@@ -449,7 +449,7 @@ def test_purchases_above_the_rate_limit_get_429_except_for_operators() -> None:
     assert shop.client.get("/buy/1", headers=OPERATOR).get_json() == {"result": "Success"}
 
 
-def test_a_queued_purchase_counts_only_once_against_the_rate_limit() -> None:
+def test_a_queued_purchase_rerun_with_the_same_key_gets_200_despite_the_rate_limit() -> None:
     """It was counted on arrival, and its handler runs again when it gets a slot."""
     shop = make_frontend(purchases=1)
     assert order(shop.client, BODY).status_code == 201

@@ -41,7 +41,7 @@ def test_a_lagging_stopping_non_voting_or_disconnected_replica_is_not_nominated(
     assert own.look(2) == [("order", Nominate(2, 4))]
 
 
-def test_the_frontend_nominates_the_operators_chosen_leader_until_it_disconnects() -> None:
+def test_the_operators_chosen_leader_is_nominated_until_that_replica_disconnects() -> None:
     view = full_view()
     view.observe(heartbeat("order", 1, leading=True, chosen=True, epoch=2), 0)
     assert picker(view).look(0) == [("order", Nominate(1, 2))]

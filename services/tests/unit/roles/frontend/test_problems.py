@@ -176,7 +176,7 @@ def test_this_files_test_cases_cover_every_kind_of_health_problem_except_not_sel
 
 
 @pytest.mark.parametrize(("kinds", "changes", "status_code", "smoke_code"), CASES)
-def test_status_health_smoke_test_and_metrics_report_the_same_problems(
+def test_each_fault_shows_in_status_health_and_metrics_and_sets_status_and_smoke_exit_codes(
     store, kinds, status_code, smoke_code
 ):
     expected = [(kind, SEVERITY[kind]) for kind in kinds.split()]
@@ -209,7 +209,9 @@ def test_a_stuck_replica_is_not_shown_as_caught_up(store):
         {"catalog-2": {"diverged": True}},
     ],
 )
-def test_the_smoke_test_fails_on_problems_that_an_older_frontend_does_not_list(store):
+def test_the_smoke_test_detects_a_sales_outage_or_divergence_even_if_the_problem_list_is_empty(
+    store,
+):
     """Release 0.4.0 has these facts only in `reason` and in the rows."""
     store.cluster["health"]["problems"] = []
     assert smoke.main(["--seconds", "0"]) == 1
@@ -268,7 +270,9 @@ def test_status_recommends_freeing_space_if_the_disk_of_dead_replicas_is_full(
     "changes",
     [dict.fromkeys(CATALOG, DEAD) | {"absent": dict.fromkeys(CATALOG, cause)} for cause in Absence],
 )
-def test_status_says_why_the_frontend_cannot_connect(store, changes):
+def test_the_status_command_says_why_the_frontend_cannot_connect_to_the_catalog_replicas(
+    store, changes
+):
     """A DNS outage is no reason to consider the majority lost."""
     cause = changes["absent"]["catalog-0"]
     code, (outage, *problems) = store.status("--url", "http://127.0.0.1:8000")

@@ -13,7 +13,7 @@ from emporium._roles.frontend.monitor.readiness import DegradedReport, Readiness
     ("minimum", "heard", "ready"),
     [(1, (), True), (2, (), False), (2, (1,), True), (3, (2,), True), (4, (1, 4), False)],
 )
-def test_without_a_leader_a_frontend_stays_ready_only_if_it_reaches_most_frontends(
+def test_without_a_leader_a_frontend_stays_ready_only_if_it_reaches_most_permanent_frontends(
     monkeypatch, minimum, heard, ready
 ):
     """Additional frontends that an autoscaler may start do not count."""

@@ -21,13 +21,13 @@ def cluster():
     return ClusterClient(shop.frontend.view, FakeConnections(FakeStore()))
 
 
-def test_a_switchover_fails_and_names_the_leader_if_the_leader_is_unreachable(cluster):
+def test_a_switchover_fails_and_names_the_leader_if_it_is_reachable_only_via_a_follower(cluster):
     """Followers do not forward it."""
     with pytest.raises(errors.NotServing, match="order-0"):
         Controls(cluster, None).switchover("order", 1)
 
 
-def test_finalizing_an_upgrade_fails_and_names_the_leader_if_the_leader_is_unreachable(
+def test_finalizing_an_upgrade_fails_and_names_the_leader_if_it_is_reachable_only_via_a_follower(
     cluster, monkeypatch
 ):
     """Followers do not forward it."""
@@ -36,7 +36,9 @@ def test_finalizing_an_upgrade_fails_and_names_the_leader_if_the_leader_is_unrea
         Upgrade(cluster, dict).finalize()
 
 
-def test_a_call_to_the_unreachable_leader_fails_with_a_definite_error(cluster):
+def test_a_direct_call_to_a_leader_reachable_only_via_a_follower_fails_with_a_definite_error(
+    cluster,
+):
     """Its target may have been chosen just before the route changed."""
     deadline = cluster.now_ms() + 5_000
     with pytest.raises(errors.Unreachable) as raised:

@@ -126,7 +126,7 @@ def test_a_slow_purchase_is_not_downtime_while_another_frontend_sells() -> None:
 
 
 @pytest.mark.parametrize("before_ms", [100, 535])
-def test_downtime_is_recorded_when_a_fast_purchase_at_another_frontend_ends_it(
+def test_downtime_at_one_frontend_ends_when_a_purchase_at_another_frontend_succeeds(
     before_ms: int,
 ) -> None:
     """The fast purchase overtakes the waiting purchase, possibly in the next second."""
@@ -195,7 +195,7 @@ def test_a_failed_purchase_stops_counting_as_downtime_if_no_attempt_follows_soon
     assert meter.seconds()[-1].decided == ((began + 20, began),)
 
 
-def test_the_sales_totals_of_a_second_are_emitted_once_even_if_a_frontend_reports_late() -> None:
+def test_a_late_report_for_a_closed_second_is_stored_but_that_second_is_not_emitted_again() -> None:
     record = SalesRecord()
     record.close(T + 10_000)
     late = SalesSecond(T + 7_000, 5, 0, 0, 0, (), ())

@@ -71,7 +71,7 @@ def test_identical_reads_that_arrive_during_a_call_share_the_next_call(path):
         assert (server.statuses(clients), server.calls) == ({200}, 3)
 
 
-def test_an_error_reaches_every_reader_and_is_not_cached():
+def test_an_error_of_a_shared_read_reaches_every_waiting_client_and_is_not_cached():
     with SlowResponses() as server:
         server.rule = lambda *_: Malformed("items", "injected")
         assert server.statuses([server.get(LOOK) for _ in range(4)]) == {400}
@@ -79,7 +79,7 @@ def test_an_error_reaches_every_reader_and_is_not_cached():
         assert server.statuses([server.get(LOOK)]) == {200}
 
 
-def test_a_later_read_does_not_wait_for_a_stalled_identical_read(monkeypatch):
+def test_a_read_makes_its_own_call_after_a_bounded_wait_for_a_stalled_identical_read(monkeypatch):
     monkeypatch.setattr(shared_reads, "MAX_WAIT_MS", 1.0)
     with SlowResponses() as server:
         stalled, later = server.get(LOOK), server.get(LOOK)

@@ -106,7 +106,7 @@ def test_a_slow_disk_fault_shows_in_the_cluster_status_until_healed_and_once_in_
     assert [each["what"] for each in changes if each["number"]] == ["slow-disk", "heal"]
 
 
-def test_a_slow_disk_stays_listed_between_delayed_reports_and_expires_without_them() -> None:
+def test_a_slow_disk_fault_stays_listed_if_its_report_is_late_and_expires_if_reports_stop() -> None:
     clock = ManualClock()
     watch = FaultWatch(lambda _changes: None, 1_000, clock)
     watch.received("order", 1, DiskAndLinkFaults("order", 1, (), 2_000))

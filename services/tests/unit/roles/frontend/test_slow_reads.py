@@ -34,7 +34,7 @@ def asked_replicas(query, answer, error):
 
 
 @pytest.mark.parametrize(("query", "count"), [(SEARCH, 1), (ITEM, 2)], ids=["search", "item"])
-def test_a_read_that_times_out_does_not_reach_every_replica(query, count):
+def test_a_search_that_times_out_tries_only_one_replica_and_an_item_read_only_two(query, count):
     """Its last attempt has all the remaining time."""
     assert len(asked_replicas(query, None, errors.NotServing)) == count
 

@@ -174,7 +174,7 @@ def test_the_audit_is_inconclusive_if_no_order_replica_responds() -> None:
     assert (audit["good"], audit["replicas_equal"]) == (None, None)
 
 
-def test_the_audit_finds_replicas_equal_even_if_each_replies_at_a_different_log_index() -> None:
+def test_the_audit_finds_replicas_equal_by_matching_log_indexes_across_several_rounds() -> None:
     """Under load, each replica responds at a later index than the previous replica."""
     shop, asked = sold(5), itertools.count()
     rule = shop.connections.rule

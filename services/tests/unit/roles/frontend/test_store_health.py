@@ -57,7 +57,7 @@ def test_health_names_the_follower_that_relays_the_frontends_requests_to_a_leade
 
 
 @pytest.mark.parametrize(("replica", "selling"), [("order-0", False), ("order-1", True)])
-def test_a_ledger_mismatch_is_reported_as_not_selling_only_if_it_is_the_leaders(
+def test_a_ledger_mismatch_marks_the_store_as_not_selling_only_if_the_order_leader_has_it(
     shop, replica, selling
 ):
     """The report of a former leader may be stale."""
@@ -66,7 +66,7 @@ def test_a_ledger_mismatch_is_reported_as_not_selling_only_if_it_is_the_leaders(
     assert (replica in health.reason) is not selling
 
 
-def test_a_problem_has_a_metric_series_only_while_it_lasts():
+def test_a_link_or_disk_problem_has_a_metric_series_only_while_it_lasts():
     problems = list(PROBLEMS)
     metrics = FrontendMetrics(1)
     metrics.registry.register(ProblemCollector(lambda: problems, 1))

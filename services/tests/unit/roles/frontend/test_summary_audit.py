@@ -137,7 +137,7 @@ def test_a_streamed_audit_has_the_same_body_as_a_single_page_audit(served):
     assert served.store.audit().data == served.whole
 
 
-def test_later_audit_pages_are_read_only_when_the_client_is_ready(served):
+def test_a_streamed_audit_does_not_fetch_later_pages_until_the_client_resumes_reading(served):
     """The stock is corrupted while the client stalls, so only a later read can fail the audit."""
     client = stalled(served)
     for pair in served.store.pairs:

@@ -88,7 +88,7 @@ def test_if_all_attempts_fail_definitely_the_error_is_not_serving_with_the_last_
 
 
 @pytest.mark.parametrize("final", [errors.Overloaded(5), errors.BadRequest("item")])
-def test_overloaded_and_bad_request_errors_are_raised_without_a_retry(
+def test_overloaded_and_bad_request_errors_of_a_first_attempt_are_raised_without_a_retry(
     final: errors.EmporiumError,
 ) -> None:
     tries = Tries(View(), "order", in_turn=False)

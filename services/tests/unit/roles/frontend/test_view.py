@@ -81,7 +81,7 @@ def test_a_leader_that_is_silent_or_lacks_a_majority_is_not_treated_as_the_leade
     assert view.leader("catalog") is None
 
 
-def test_replicas_are_chosen_evenly_from_any_starting_offset() -> None:
+def test_replicas_are_chosen_evenly_for_requests_from_any_starting_offset() -> None:
     for first in range(4):
         view = full_view(first)
         counts = Counter[int]()
@@ -91,7 +91,7 @@ def test_replicas_are_chosen_evenly_from_any_starting_offset() -> None:
         assert view.choose("order") == first % 3
 
 
-def test_a_replica_that_is_silent_lags_or_lacks_a_majority_is_not_chosen() -> None:
+def test_a_replica_that_is_silent_lags_or_lacks_a_majority_is_not_chosen_for_requests() -> None:
     view = full_view()
     view.observe(heartbeat(replica=1, caught_up=False), 500)
     assert view.serving("catalog") == (0, 2)
@@ -103,7 +103,7 @@ def test_a_replica_that_is_silent_lags_or_lacks_a_majority_is_not_chosen() -> No
     assert view.choose("catalog") == -1
 
 
-def test_excluded_replicas_are_not_chosen() -> None:
+def test_replicas_that_the_caller_excludes_are_not_chosen_to_serve_a_request() -> None:
     """A read tries each replica once before it repeats any."""
     view = full_view()
     assert view.choose("catalog", without=frozenset({0, 2})) == 1

@@ -63,7 +63,7 @@ def test_item_reads_lists_and_events_show_the_capacity_and_the_occupied_units(st
         ("PATCH /v1/items", {"items": [{"item": "hall", "stock": 3}]}, "items[0].stock"),
     ],
 )
-def test_an_invalid_capacity_or_stock_returns_400_with_the_field_and_changes_nothing(
+def test_an_invalid_capacity_or_stock_returns_400_with_the_field_and_leaves_the_units_unchanged(
     store, route, body, field
 ):
     problem = send(store, route, **body)

@@ -219,7 +219,7 @@ def test_a_telemetry_error_is_logged_and_the_order_still_succeeds(broken, monkey
     assert any(each.exc_info for each in caplog.records)
 
 
-def test_an_order_succeeds_and_is_not_left_pending_when_its_monitoring_callbacks_raise():
+def test_an_order_succeeds_and_is_not_counted_as_waiting_when_monitoring_callbacks_raise():
     """An order that kept waiting would count as write downtime."""
     meter = SalesMeter(count=(broken := Mock(side_effect=KeyError)))
     writer = Writer(cart_frontend().cluster, RequestPermits(1).line(), 30_000, meter, broken)

@@ -99,7 +99,9 @@ def test_the_sales_report_rejects_a_select_parameter_that_is_unknown_or_combined
 
 
 @pytest.mark.parametrize(("level", "occupied"), [(6, None), (7, 2)])
-def test_an_item_without_a_capacity_reports_its_occupied_units_from_level_7(level, occupied):
+def test_the_sales_report_shows_occupied_units_of_an_item_without_capacity_from_feature_level_7(
+    level, occupied
+):
     """Three units have moved out of the hall and two have moved in. Staff need the number before
     they give the hall a capacity."""
     frontend = WiredFrontend(level=level)

@@ -352,7 +352,7 @@ def test_an_order_with_a_query_parameter_returns_400(shop: Frontend) -> None:
     assert is_problem(answer, 400, "bad-request", "item")
 
 
-def test_a_private_order_returns_404_without_its_key_or_the_operator_token() -> None:
+def test_reading_a_private_order_returns_404_without_its_key_or_the_operator_token() -> None:
     shop = make_frontend(private=True)
     order(shop.client, {"item": "1", "quantity": 1})
     other = "o" * 16
@@ -426,7 +426,7 @@ def test_a_bad_item_edit_returns_the_matching_4xx_problem_and_field(
         {"Authorization": "Bearer é"},
     ],
 )
-def test_an_item_edit_without_the_operator_token_returns_401_and_calls_no_replica(
+def test_an_item_edit_with_a_missing_or_invalid_token_returns_401_and_calls_no_replica(
     shop: Frontend, headers: dict[str, str]
 ) -> None:
     answer = change(shop.client, {"restock": 1}, headers)

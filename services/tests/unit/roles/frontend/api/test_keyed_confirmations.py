@@ -54,7 +54,7 @@ def test_a_confirmation_with_the_orders_key_takes_one_replica_call(proof):
     assert store.take_calls() == ["order"]
 
 
-def test_a_confirmation_with_a_wrong_key_returns_401_and_adds_no_log_entry():
+def test_a_confirmation_with_a_wrong_key_returns_401_and_adds_no_entry_to_the_replicated_log():
     """Otherwise anyone could fill the replicated log."""
     store = selling(6)
     applied = store.shop.catalog.context.applied

@@ -210,7 +210,7 @@ def test_a_head_request_for_events_returns_200_without_long_polling(serve, monke
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
 
 
-def test_the_deprecated_wsgi_purchase_handler_places_valid_orders_and_skips_malformed_bodies(
+def test_the_deprecated_wsgi_purchase_handler_places_orders_and_returns_none_for_malformed_json(
     monkeypatch,
 ):
     built = []

@@ -105,7 +105,9 @@ def numbers_in(store, route, cursor, **query):
 
 @pytest.mark.usefixtures("short_scans")
 @pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
-def test_an_item_filter_skips_the_orders_that_predate_the_item(route, cursor, step, monkeypatch):
+def test_an_item_filter_avoids_scanning_most_orders_that_predate_the_item(
+    route, cursor, step, monkeypatch
+):
     """This holds even after a snapshot has been loaded. The hall has no orders of its own."""
     store, read = WiredFrontend(), set()
     shop, rows = store.shop, store.shop.order_state.rows
@@ -175,7 +177,7 @@ def test_an_item_filter_finds_orders_written_at_feature_level_2():
 
 
 @pytest.mark.parametrize("level", [6, 7])
-def test_the_csv_export_has_confirmation_and_cancellation_times_from_level_7(level):
+def test_the_csv_export_has_confirmation_and_cancellation_times_from_feature_level_7(level):
     """A cancelled hold has no confirmation time. Below level 7 both columns say "unknown"."""
     store = WiredFrontend(level=level)
     store.shop.race(cart(("a", 1)), *[cart(("a", 1), hold_seconds=60) for _ in range(4)])

@@ -51,7 +51,7 @@ def test_confirm_and_cancel_fail_if_the_request_id_parameter_is_not_the_orders_k
     assert len(writes(frontend)) == (status == 200)
 
 
-def test_a_confirmation_returns_a_definite_409_only_if_no_attempt_can_have_succeeded():
+def test_confirming_a_cancelled_hold_returns_409_but_503_if_an_attempt_had_an_unknown_outcome():
     """The first attempt's outcome is unknown, and the second finds the hold cancelled."""
     frontend, unknown = cart_frontend(), [OutcomeUnknown("")]
     cancelled = frontend.store.respond("order", 0, shop.SettleOrder("", 1, "cancelled"))

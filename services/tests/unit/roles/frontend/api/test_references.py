@@ -121,7 +121,9 @@ def test_the_csv_export_escapes_references_that_look_like_formulas_or_numbers():
 
 
 @pytest.mark.parametrize("path", ["orders/1", "orders", "ledger", "events"])
-def test_reading_a_reference_is_audited_even_if_the_order_has_no_customer(tmp_path, path):
+def test_reading_a_reference_writes_an_audit_log_line_even_if_the_order_has_no_customer(
+    tmp_path, path
+):
     log = AuditLog("frontend", 0, str(tmp_path))
     store = Store(audit=log)
     store.place(reference="r-1")

@@ -92,7 +92,9 @@ def test_resending_a_sale_window_with_other_fields_null_gets_400_if_it_erases_sh
 
 
 @pytest.mark.parametrize("level", [5, 6])
-def test_an_edit_with_null_for_every_unset_field_erases_no_setting_at_feature_levels_5_and_6(level):
+def test_at_levels_5_and_6_an_edit_with_null_unset_fields_gets_400_only_if_it_erases_settings(
+    level,
+):
     """Before the upgrade is finalized, the frontend reads items in another way."""
     shop = Shop(level, **OLD_RULES)
     assert shop.change("single", "early", UNSET | {"price": 150}).status_code == 400
