@@ -58,7 +58,7 @@ def test_from_feature_level_6_replacing_an_expired_hold_needs_seats_in_a_hall_ad
     assert getattr(shop.ask(replacing(1, ("vip", 2))), "reason", None) == reason
 
 
-def test_a_hall_can_deduct_tickets_sold_before_it_was_added_once_and_regains_released_seats():
+def test_a_hall_deducts_a_ticket_types_earlier_sales_only_once_and_regains_their_released_seats():
     """The hall never sells more than 40 seats, and loses none."""
     shop = venue()
     shop.ask(cart(("vip", 6)))
@@ -89,7 +89,7 @@ def test_an_overbooked_hall_does_not_sell_a_seat_that_becomes_free():
     assert shop.operate(ChangeItem("hall", None, 7, key())).view.stock == 2
 
 
-def test_a_rebuilt_catalog_stays_at_level_5_if_its_ledger_has_not_counted_a_halls_earlier_sales():
+def test_a_rebuilt_catalog_stays_at_feature_level_5_if_its_ledger_has_uncounted_sales_of_a_hall():
     """An archive names only its newest level. The restored store must be finalized again."""
     shop, levels = venue(level=5), []
     for step in (
@@ -207,7 +207,7 @@ class RandomSale:
 
 
 @pytest.mark.parametrize("seed", sampled(range(300), 2))
-def test_seats_and_money_add_up_after_random_edits_and_orders(seed):
+def test_free_seats_units_sold_and_revenue_match_the_orders_after_random_edits_and_orders(seed):
     """The sale begins at level 5. A download of two orders per page runs concurrently."""
     sale = RandomSale(seed)
     shop, query, expected, listed = sale.shop, None, (), []

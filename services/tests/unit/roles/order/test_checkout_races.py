@@ -12,7 +12,7 @@ def store(request):
     return WiredShop(sold=request.param)
 
 
-def test_repeated_lines_are_summed_before_the_stock_check(store):
+def test_cart_lines_for_the_same_item_are_summed_before_the_stock_check(store):
     """See medusajs/medusa#16502."""
     assert store.ask(cart(("a", 3), ("a", 3))) == Rejection("out_of_stock", 0, 5)
     (line,) = store.ask(cart(("a", 3), ("a", 2))).order.lines
@@ -54,7 +54,9 @@ def test_neither_a_retry_nor_the_customers_rejected_second_cart_extends_a_hold(s
 
 
 @pytest.mark.parametrize(("ms", "state", "stock"), [(999, "confirmed", 0), (1_000, "expired", 1)])
-def test_exactly_one_of_confirmation_and_expiry_wins(store, ms, state, stock):
+def test_a_confirmation_that_races_with_expiry_wins_only_before_the_holds_deadline(
+    store, ms, state, stock
+):
     """See fossasia/eventyay#1359. Both commands are proposed before either is applied."""
     store.ask(cart(("b", 1), hold_seconds=1))
     store.catalog.context.clock += ms

@@ -69,7 +69,7 @@ def test_concurrent_and_repeated_clock_resets_move_the_time_once(step):
 
 
 def test_holds_keep_their_remaining_time_after_a_clock_reset(step):
-    """Every kind of read shows the moved deadline. The deadline of an expired hold never moves."""
+    """Lists, retries and exports show the moved deadline. An expired hold keeps its deadline."""
     shop = shop_with(step)
     carts = [cart(("a", 1), hold_seconds=seconds) for seconds in (1, 60, 60, 60)]
     placed = [shop.ask(each).order.expires_at for each in carts]
@@ -121,7 +121,9 @@ def test_idempotency_keys_last_24_hours_across_a_clock_reset(step):
 
 
 @pytest.mark.parametrize(("left_ms", "fact"), [(-1, TakeFenced), (1, requests.OrderResult)])
-def test_a_request_from_before_a_clock_reset_keeps_its_deadline(step, left_ms, fact):
+def test_a_clock_reset_does_not_change_whether_an_order_request_in_flight_is_late(
+    step, left_ms, fact
+):
     """The request's command was also stamped before the reset."""
     shop = shop_with(step)
     state, stamp = shop.state, shop.catalog.context.clock
@@ -193,7 +195,7 @@ def test_the_history_checker_accepts_a_clock_reset_only_in_events_from_before_th
     assert check([], events, model=model).passed
 
 
-def test_a_clock_reset_is_unsupported_at_level_6():
+def test_a_clock_reset_is_neither_applied_nor_decoded_at_feature_level_6():
     """A release of that level could not read the reset's ledger row."""
     shop = shop_with(DAY, level=6)
     digest = shop.state.digest()

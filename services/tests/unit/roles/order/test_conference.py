@@ -145,7 +145,7 @@ def test_single_item_buy_and_sell_orders_change_the_stock_of_the_shared_capacity
     assert shop.units("hall") == (3, 0)
 
 
-def test_a_retried_rejection_names_the_same_shared_capacity_item_after_an_edit_and_a_restart(shop):
+def test_a_retry_is_rejected_for_the_same_shared_capacity_item_after_an_edit_and_a_restart(shop):
     request = cart(("student", 1), ("a", 1), ("pair", 2))
     first = shop.ask(request)
     change(shop, student={"uses": ()}, pair={"uses": ()})
@@ -184,7 +184,7 @@ def test_a_burst_of_carts_that_need_many_shared_capacity_items_is_partly_rejecte
         ({"a": {"sale_starts_at": 5, "sale_ends_at": 5}}, "sale_ends_at"),
     ],
 )
-def test_an_item_batch_with_an_invalid_shared_capacity_or_an_empty_sale_window_changes_nothing(
+def test_a_whole_item_batch_is_rejected_for_an_invalid_shared_capacity_or_an_empty_sale_window(
     shop, edits, field
 ):
     """`uses` is invalid if it has a cycle, names a missing item or is nested."""
@@ -248,7 +248,9 @@ def links(order):
         (lambda: replacing(2, ("early", 1)), "unknown_order"),
     ],
 )
-def test_a_rejected_replacement_changes_nothing(shop, request_of, reason):
+def test_a_rejected_replacement_writes_no_ledger_row_and_leaves_the_halls_stock_unchanged(
+    shop, request_of, reason
+):
     """A retry gets the same rejection."""
     shop.ask(cart(("early", 2)))
     shop.operate(edit("early", price=500))
@@ -362,7 +364,7 @@ def test_replacing_a_hold_past_its_deadline_marks_it_expired_and_confirms_the_ne
     assert (shop.states(), successors(shop)) == (["expired", "confirmed"], [2, 0])
 
 
-def test_a_transfer_of_an_order_moves_its_units_to_the_limit_of_the_new_customer(shop):
+def test_replacing_an_order_for_another_customer_counts_its_units_toward_that_customers_limit(shop):
     shop.operate(edit("hall", limit_per_customer=1))
     for name in ("ann", "bob"):
         shop.ask(cart(("early", 1), customer=name))
@@ -427,7 +429,9 @@ def test_a_sale_window_includes_its_start_and_excludes_its_end(shop):
     assert lines(shop.ask(replacing(1, ("early", 1))))
 
 
-def test_rejections_before_a_sale_starts_are_remembered_separately_from_other_rejections(shop):
+def test_rejections_before_a_sale_window_opens_are_remembered_outside_the_main_rejection_table(
+    shop,
+):
     """They are kept in a second table, so that a retry is still rejected."""
     change(shop, early={"sale_starts_at": shop.catalog.context.clock + 1_000})
     attempts = [cart(("early", 1)) for _ in range(20)]

@@ -51,7 +51,9 @@ def shop():
     return made
 
 
-def test_sold_seats_follow_their_event_to_a_new_room_and_a_cancellation_frees_them_there(shop):
+def test_sold_seats_move_with_their_ticket_type_to_a_new_room_and_are_freed_there_if_cancelled(
+    shop,
+):
     """Neither the swap nor the cancellation changes the room's revision."""
     revision = figures(shop, "small").revision
     change(shop, rock=into("big"), jazz=into("small"))
@@ -62,7 +64,9 @@ def test_sold_seats_follow_their_event_to_a_new_room_and_a_cancellation_frees_th
 
 
 @pytest.mark.parametrize("is_batch", [True, False])
-def test_a_negative_restock_lowers_the_capacity_of_a_sold_out_room_down_to_zero(shop, is_batch):
+def test_a_negative_restock_lowers_the_capacity_of_a_sold_out_room_but_not_below_zero(
+    shop, is_batch
+):
     def restock(units):
         single = ChangeItem("small", None, units, key())
         return shop.operate(edit("small", restock=units) if is_batch else single)

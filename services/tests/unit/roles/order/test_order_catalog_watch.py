@@ -28,7 +28,9 @@ def test_no_catalog_leader_is_known_before_the_first_heartbeat() -> None:
 
 
 @pytest.mark.parametrize("now", [0.0, 1.0, SILENCE_MS, 1_000_000.0])
-def test_the_first_catalog_leader_is_followed_at_any_clock_reading(now: float) -> None:
+def test_the_first_catalog_leader_is_followed_at_once_whatever_the_local_clock_reads(
+    now: float,
+) -> None:
     """The clock of a process that has just started may have any value."""
     watch = watching(now, replica=2, epoch=3, stamp=START)
     assert view(watch) == ("catalog-group", 2, 3, START, 1)
@@ -53,7 +55,7 @@ def test_a_reordered_heartbeat_does_not_move_the_known_catalog_time_backward() -
 
 
 @pytest.mark.parametrize(("replica", "epoch"), [(1, 4), (2, 3), (2, 4)])
-def test_a_higher_epoch_or_another_replica_counts_as_a_newer_leader(
+def test_a_heartbeat_with_a_higher_epoch_or_a_new_sender_in_the_same_epoch_is_a_leader_change(
     replica: int, epoch: int
 ) -> None:
     """The same replica may be elected again, and a hint may have been right only about the
@@ -63,7 +65,7 @@ def test_a_higher_epoch_or_another_replica_counts_as_a_newer_leader(
     assert view(watch) == ("catalog-group", replica, epoch, START + 5, 2)
 
 
-def test_a_heartbeat_with_a_lower_epoch_is_ignored() -> None:
+def test_a_heartbeat_with_a_lower_epoch_is_ignored_right_after_one_from_the_known_leader() -> None:
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.observe(heartbeat(replica=2, epoch=2, stamp=START + 5), 1.0)
     assert view(watch) == ("catalog-group", 1, 3, START, 1)

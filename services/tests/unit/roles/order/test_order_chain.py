@@ -161,7 +161,7 @@ def test_the_ledger_of_a_new_catalog_leader_is_verified_without_delaying_purchas
     assert mismatch(leader)
 
 
-def test_a_second_release_of_an_order_is_a_ledger_mismatch_and_is_not_recorded():
+def test_a_second_ledger_row_that_cancels_the_same_order_is_a_mismatch_and_is_not_recorded():
     """Its row continues the hash chain, and only its derived key shows the fault."""
     store = WiredShop()
     store.ask(cart(("a", 1)))

@@ -73,7 +73,9 @@ def end_leadership(replica: Orders) -> None:
 
 
 @pytest.mark.parametrize("entry", list(ENTRIES))
-def test_the_service_notices_lost_leadership_before_it_handles_any_event(entry: str) -> None:
+def test_a_former_leader_reports_its_open_purchase_as_unknown_before_it_handles_any_event(
+    entry: str,
+) -> None:
     replica = registered()
     replica.ask(purchase(1))
     end_leadership(replica)
@@ -228,7 +230,8 @@ def test_a_purchase_past_its_deadline_fails_without_reaching_the_catalog(left_ms
 
 @only_purchases
 def test_a_purchase_gets_a_conflict_if_the_ledger_has_a_different_sale_with_its_key() -> None:
-    """The sale arrives from the ledger while the request is in flight. No purchase is logged."""
+    """The sale arrives from the ledger while the request is in flight. No activity line is
+    written."""
     replica = registered()
     replica.ask(purchase(1, quantity=2))
     replica.page(SALES[0])
@@ -289,7 +292,7 @@ def test_a_late_rejection_does_not_end_a_retry_that_has_its_own_attempt_in_fligh
 
 
 @only_purchases
-def test_a_sale_in_a_direct_response_is_recorded_like_a_sale_from_the_ledger_stream() -> None:
+def test_a_purchase_succeeds_if_its_sale_arrives_in_a_response_and_not_the_ledger_stream() -> None:
     """The catalog responds directly if it already knows the outcome of a request."""
     replica = registered()
     replica.ask(purchase(1))
@@ -299,7 +302,7 @@ def test_a_sale_in_a_direct_response_is_recorded_like_a_sale_from_the_ledger_str
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_orders_restored_from_a_backup_are_not_reported_as_missed_during_an_outage() -> None:
+def test_orders_restored_from_a_backup_do_not_count_as_missed_orders_in_the_status() -> None:
     """They came with the group's data set."""
     replica = registered()
     for sale in SALES[:3]:

@@ -58,7 +58,7 @@ def test_a_purchase_waits_until_the_leader_has_registered_with_the_catalog() -> 
     assert isinstance(replica.said().payload, OrderRecorded)
 
 
-def test_a_leader_that_is_one_sale_behind_copies_that_sale_before_it_registers() -> None:
+def test_a_leader_that_is_told_it_is_one_sale_behind_copies_that_sale_and_registers_again() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), OrdersBehind(1))
@@ -144,7 +144,7 @@ def test_a_new_order_leader_registers_and_then_requests_the_sales_after_its_last
 
 
 def test_a_new_leader_ignores_the_results_of_proposals_from_an_earlier_epoch() -> None:
-    """The new leader proposes the sales again, once."""
+    """The new leader requests the unrecorded sales again and records them."""
     replica = registered()
     replica.page(*SALES[:3])
     replica.receive(LedgerPart(3, tuple(SALES[3:5]), 5, START))
@@ -164,7 +164,9 @@ def test_a_new_leader_ignores_the_results_of_proposals_from_an_earlier_epoch() -
 
 
 @only_purchases
-def test_a_follower_forwards_a_purchase_relays_the_response_and_logs_the_sale_once() -> None:
+def test_a_follower_forwards_a_purchase_relays_the_response_and_writes_the_only_activity_line() -> (
+    None
+):
     """The leader writes no activity line for a forwarded purchase."""
     backup = Orders(leading=False, replica=1, leader=0)
     backup.ask(purchase())
@@ -276,7 +278,7 @@ def test_a_follower_relays_rejections_and_reports_a_lost_forwarded_purchase_as_u
     assert backup.said().payload == OutcomeUnknown("request-1")
 
 
-def test_being_fenced_by_another_group_is_a_ledger_mismatch_but_by_a_newer_epoch_is_not() -> None:
+def test_a_registration_fenced_by_another_group_is_a_mismatch_but_by_a_newer_epoch_is_not() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), TakeFenced(EPOCH, START))

@@ -147,7 +147,7 @@ def test_nothing_is_sent_before_leadership_starts_or_while_no_catalog_is_known()
     assert alone.follower.wake_at() == inf
 
 
-def test_a_new_leader_registers_before_it_requests_the_ledger() -> None:
+def test_a_new_leader_sends_one_registration_and_requests_no_sales_while_it_is_pending() -> None:
     """Until the catalog responds, the leader does not know whether the ledger contains its
     orders."""
     feed = Feed(group="mine", epoch=3)
@@ -180,7 +180,7 @@ def test_a_former_leader_sends_nothing_and_clears_its_registration_and_mismatch(
     assert feed.due(10_000) == []
 
 
-def test_a_new_leader_registers_with_the_catalog_at_once_even_if_its_predecessor_lagged() -> None:
+def test_a_reelected_leader_registers_at_once_even_if_it_was_behind_the_ledger_before() -> None:
     feed, register = begun()
     feed.hear(register, OrdersBehind(5))
     feed.follower.stop()
@@ -303,7 +303,7 @@ def test_during_a_ledger_mismatch_the_order_leader_retries_registering_but_reque
     assert feed.asked() == [0]
 
 
-def test_a_mismatch_with_a_new_reason_is_logged_and_replaces_the_old_reason() -> None:
+def test_a_mismatch_with_a_new_reason_replaces_the_old_reason_and_adds_an_event_log_line() -> None:
     feed, register = begun()
     feed.hear(register, LOST)
     [register] = feed.due(MISMATCH_RETRY_MS)
@@ -322,7 +322,7 @@ def test_a_ledger_mismatch_clears_when_the_catalog_says_the_order_group_is_only_
     assert feed.asked() == [0]
 
 
-def test_a_deposed_leader_retries_its_registration_later_and_reports_no_mismatch() -> None:
+def test_a_registration_fenced_by_a_newer_epoch_schedules_a_retry_and_reports_no_mismatch() -> None:
     """Nothing is wrong: a newer leader of the same group handles the purchases."""
     feed, register = begun()
     feed.hear(register, TakeFenced(EPOCH, START))
@@ -366,7 +366,7 @@ def test_the_order_leader_requests_more_sales_once_half_of_those_requested_have_
     assert feed.asked() == [half]
 
 
-def test_the_ledger_is_not_requested_while_the_buffer_lacks_space() -> None:
+def test_no_more_sales_are_requested_while_unrecorded_sales_fill_half_of_the_buffer() -> None:
     feed = registered()
     feed.bring(*SALES[:ROOM])
     assert feed.asked(10_000) == []

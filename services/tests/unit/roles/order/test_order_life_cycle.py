@@ -50,7 +50,7 @@ def test_cancelling_returns_the_stock_once(store, seconds):
     assert store.catalog.service.status()["orders_cancelled"] == 1
 
 
-def test_cancelling_a_sell_order_or_a_missing_order_changes_nothing(store):
+def test_cancelling_leaves_a_sell_order_confirmed_and_reports_an_unknown_order_as_missing(store):
     """The units of a sale back may have been bought again."""
     store.ask(purchase(side="sell"))
     assert (store.ask(cancel(1)).order.state, store.units("a")) == ("confirmed", (6, 0))
@@ -83,7 +83,9 @@ def test_the_customer_limit_counts_held_units_and_earlier_orders(store):
     assert store.ask(cart(("a", 2), customer="c")).order.number == 4
 
 
-def test_a_retry_gets_the_same_rejection_even_if_its_lines_are_reordered(store):
+def test_a_retry_of_a_rejected_cart_is_rejected_for_the_same_line_even_if_the_lines_are_reordered(
+    store,
+):
     """The rejection names the line's position in the retry. A different cart is a conflict."""
     rejected = cart(("b", 1), ("a", 1, 100), ("a", 1, 90))
     assert store.ask(rejected) == Rejection("price_changed", 2, 100)
@@ -111,7 +113,9 @@ def test_the_limit_of_open_holds_rejects_new_holds_but_not_direct_purchases(stor
         (cart(("a", 1), customer="c\ta"), "customer"),
     ],
 )
-def test_an_invalid_cart_is_rejected_before_it_reaches_the_log(store, request_, field):
+def test_an_invalid_cart_is_rejected_before_it_reaches_the_catalogs_replicated_log(
+    store, request_, field
+):
     before = len(store.catalog.log)
     assert (store.ask(request_).field, len(store.catalog.log)) == (field, before)
 
@@ -128,7 +132,7 @@ def test_a_backlog_of_holds_expires_in_several_log_entries(store):
     assert store.catalog.service.status()["holds_expired"] == 600
 
 
-def test_a_sold_out_item_is_not_restocked_automatically_until_its_hold_is_confirmed():
+def test_an_item_whose_last_unit_is_held_is_restocked_automatically_only_after_the_confirmation():
     """A hold may still return its units to the stock."""
     store = WiredShop(restock=RestockPlan(below=1, level=7, interval_ms=100))
     store.ask(cart(("b", 1), hold_seconds=60))
@@ -140,7 +144,7 @@ def test_a_sold_out_item_is_not_restocked_automatically_until_its_hold_is_confir
 
 
 def test_order_numbers_have_no_gaps_although_other_events_share_the_ledger(store):
-    """Every kind of read finds each order by its number."""
+    """Lists, reads by number and lookups by key agree on the numbers."""
     keys = []
     for number in range(1, 31):
         for _ in range(1 + number % 4):

@@ -70,7 +70,7 @@ def test_any_replica_returns_an_order_that_it_has_at_once_at_every_read_level(le
     assert not backup.context.calls
 
 
-def test_a_local_read_is_served_from_the_state_of_the_replica_alone() -> None:
+def test_a_local_read_skips_the_catalog_and_fails_if_the_replica_is_unavailable() -> None:
     replica = sold(1, 2)
     for query, expected in (
         (ReadOrder(3, "local"), OrderMissing(3)),
@@ -145,7 +145,7 @@ def test_a_new_order_leader_reports_an_order_as_missing_only_after_checking_with
     assert lost.orders.status()["ledger_mismatch"] is True
 
 
-def test_a_follower_forwards_a_read_that_it_cannot_serve_to_the_leader_once() -> None:
+def test_a_follower_forwards_a_read_that_it_cannot_serve_unless_it_was_already_forwarded() -> None:
     backup = Orders(leading=False, leader=2)
     backup.ask(ReadOrder(7, "linearizable"))
     call = backup.call(ReadOrder)
@@ -182,7 +182,7 @@ def test_a_former_leader_stops_retrying_the_ledger_length_query() -> None:
     assert replica.none(AskLedgerLength)
 
 
-def test_too_many_reads_waiting_for_the_ledger_are_rejected() -> None:
+def test_a_read_beyond_the_limit_of_waiting_reads_fails_at_once_as_unavailable() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.ask(ReadOrder(1, "linearizable"), within_ms=10)

@@ -99,7 +99,7 @@ def test_a_replica_that_is_not_the_leader_proposes_nothing() -> None:
     assert not service.proposals()
 
 
-def test_sales_are_proposed_in_order_and_reported_once_they_commit() -> None:
+def test_sales_are_proposed_in_ledger_order_and_reported_as_recorded_when_they_commit() -> None:
     service = leading()
     service.bring(SALES[1])
     assert not service.proposals()
@@ -162,7 +162,7 @@ def test_a_committed_sale_is_not_proposed_again_after_a_later_sale_fails() -> No
     assert service.numbers() == [2]
 
 
-def test_a_failed_proposal_is_logged_with_its_sale_number_and_a_truncated_reason() -> None:
+def test_a_failed_proposal_adds_its_sale_number_and_a_truncated_reason_to_the_event_log() -> None:
     service = leading()
     service.bring(SALES[0])
     [(correlation_id, _)] = service.proposals()
@@ -194,7 +194,7 @@ def test_losing_leadership_cancels_the_retry_timer() -> None:
     assert service.recorder.wake_at() == inf
 
 
-def test_a_new_leader_ignores_the_failed_and_pending_proposals_of_the_previous_leader() -> None:
+def test_a_reelected_leader_proposes_sales_again_and_ignores_its_old_failed_proposals() -> None:
     service = leading()
     service.bring(*SALES[:2])
     first, second = service.proposals()
@@ -210,7 +210,7 @@ def test_a_new_leader_ignores_the_failed_and_pending_proposals_of_the_previous_l
     assert not service.interrupted
 
 
-def test_a_new_leader_continues_after_the_orders_that_are_already_recorded() -> None:
+def test_a_new_leader_proposes_only_the_sales_that_are_not_yet_recorded_as_orders() -> None:
     """The log may have grown under another leader meanwhile."""
     service = leading()
     service.recorder.stop()

@@ -84,7 +84,7 @@ def test_an_overload_returns_503_with_a_retry_after_header() -> None:
         ("/shutdown", 404, "not-found", ""),
     ],
 )
-def test_a_bad_request_names_the_invalid_field_and_buys_nothing(
+def test_a_bad_parameter_is_named_in_a_400_an_unknown_path_returns_404_and_nothing_is_bought(
     path: str, status: int, slug: str, field: str
 ) -> None:
     client, _, store = make()
@@ -117,7 +117,7 @@ def test_the_status_is_public_and_the_digest_needs_the_operator_token() -> None:
         (m.ChangeRefused(m.NO_MAJORITY, "only 0 is alive", 0), 422, "no-majority"),
     ],
 )
-def test_a_voter_change_returns_the_http_status_that_matches_its_result(
+def test_a_voter_change_returns_202_if_started_200_if_already_made_and_4xx_if_rejected(
     answer: object, status: int, slug: str
 ) -> None:
     client, replica, _ = make()

@@ -41,7 +41,9 @@ from tests.support.in_memory.orders_bench import SALES, buy, only_purchases, pur
 pytestmark = pytest.mark.usefixtures("kind")
 
 
-def test_a_purchase_deducts_stock_and_is_acknowledged_after_its_order_commits(kind) -> None:
+def test_a_purchase_requests_a_stock_deduction_and_is_acknowledged_after_its_order_commits(
+    kind,
+) -> None:
     """The stock deduction carries the client's idempotency key."""
     replica = registered(group="mine", epoch=4)
     replica.ask(purchase(), within_ms=2_000)
@@ -112,7 +114,7 @@ def test_concurrent_purchases_with_one_key_share_one_stock_deduction() -> None:
     assert replica.context.activity == ["bought book 1"]
 
 
-def test_a_retry_gets_its_own_outcome_while_a_different_purchase_with_its_key_conflicts() -> None:
+def test_two_different_purchases_with_one_key_each_get_their_own_outcome_from_the_catalog() -> None:
     """Only the catalog knows which of the two used the key first."""
     replica = registered()
     replica.ask(purchase(quantity=9), "misuse")
@@ -124,7 +126,7 @@ def test_a_retry_gets_its_own_outcome_while_a_different_purchase_with_its_key_co
     assert said == {"misuse": PurchaseConflict(), "retry": PurchaseRefused("out_of_stock")}
 
 
-def test_requests_with_one_key_keep_their_own_deadlines() -> None:
+def test_concurrent_requests_with_one_key_each_time_out_at_their_own_deadline() -> None:
     """The catalog never responds, so every outcome is unknown."""
     replica = registered()
     for name, within_ms in (("first", 100), ("early", 50), ("late", 300)):
@@ -137,7 +139,7 @@ def test_requests_with_one_key_keep_their_own_deadlines() -> None:
     assert len(replica.takes()) == 2
 
 
-def test_a_retry_of_a_timed_out_purchase_reports_unknown_if_the_catalog_is_overloaded() -> None:
+def test_a_retry_queued_behind_a_timed_out_request_reports_unknown_instead_of_overload() -> None:
     """The earlier attempt may still succeed."""
     replica = registered()
     replica.ask(purchase(), "first", 100)
@@ -163,7 +165,7 @@ def test_a_retry_is_not_marked_as_repeated_if_the_first_request_timed_out_while_
     assert replica.said().payload == OrderRecorded(sale, repeated=False)
 
 
-def test_an_order_of_one_line_is_resubmitted_without_backoff() -> None:
+def test_an_unanswered_order_of_one_line_is_resubmitted_at_a_fixed_interval() -> None:
     """It adds little to the catalog's backlog."""
     replica = registered()
     replica.ask(purchase())
@@ -182,7 +184,7 @@ def test_the_deadline_of_a_finished_request_does_not_end_a_later_request_with_it
     assert not replica.context.said
 
 
-def test_too_many_retries_of_one_key_or_too_many_open_purchases_are_rejected() -> None:
+def test_too_many_concurrent_requests_with_one_key_or_in_total_are_rejected_as_overload() -> None:
     replica = registered()
     for correlation_id in range(_MAX_QUEUED + 2):
         replica.ask(purchase(), correlation_id)
@@ -351,7 +353,7 @@ def test_a_stock_deduction_expires_at_most_30_seconds_after_the_last_known_catal
     assert take.deadline_stamp == START + 3 + 30_000
 
 
-def test_a_deposed_leader_reports_an_unknown_outcome() -> None:
+def test_a_purchase_has_an_unknown_outcome_if_the_catalog_fences_the_order_leaders_epoch() -> None:
     """A newer leader of this group is already selling."""
     replica = registered()
     replica.ask(purchase())
@@ -384,7 +386,7 @@ def test_catalog_overload_is_a_definite_failure_only_for_the_first_attempt() -> 
 
 
 @only_purchases
-def test_a_buy_only_shop_rejects_a_sale_back() -> None:
+def test_a_buy_only_shop_rejects_a_sell_order_as_malformed() -> None:
     replica = registered()
     replica.service = OrderService(replica.service.state, sides=("buy",))  # type: ignore[attr-defined]
     replica.ask(purchase(side=SELL))

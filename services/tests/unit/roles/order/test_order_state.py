@@ -81,13 +81,13 @@ def test_a_restored_state_takes_its_time_from_the_later_of_the_backup_and_its_la
         assert state.stamp == expected
 
 
-def test_each_state_has_a_different_digest_of_32_hex_digits() -> None:
+def test_each_recorded_order_gives_the_state_a_new_digest_of_32_hex_digits() -> None:
     digests = [with_orders(count).digest() for count in range(4)]
     assert len(set(digests)) == 4
     assert all(len(digest) == 32 and int(digest, 16) >= 0 for digest in digests)
 
 
-def test_a_sale_that_does_not_continue_the_ledger_is_rejected_and_changes_nothing() -> None:
+def test_a_sale_that_does_not_continue_the_ledger_is_rejected_and_not_recorded() -> None:
     """The cases are a gap, another chain, a different sale under an old number, and a used key."""
     state = with_orders(3)
     before = whole(state)
@@ -107,7 +107,7 @@ def test_a_sale_that_does_not_continue_the_ledger_is_rejected_and_changes_nothin
     assert whole(state) == before
 
 
-def test_recording_a_sale_twice_changes_nothing() -> None:
+def test_recording_a_sale_again_succeeds_and_leaves_the_state_digest_unchanged() -> None:
     """Two successive leaders may propose the same sale."""
     state = with_orders(3)
     before = state.digest()
@@ -133,7 +133,7 @@ def test_a_restart_at_any_point_leads_to_the_same_final_state() -> None:
         assert state.pieces_text() == straight.pieces_text()
 
 
-def test_a_backup_starts_a_new_group_with_the_same_orders() -> None:
+def test_a_group_restored_from_a_backup_has_the_same_orders_and_accepts_the_next_sale() -> None:
     """The old orders are visible at once, because the new log's indexes do not apply to them."""
     old = with_orders(5)
     state = OrderState()
@@ -143,7 +143,7 @@ def test_a_backup_starts_a_new_group_with_the_same_orders() -> None:
     assert state.apply(2, record(SALES[5])).fact == SalesRecorded(6)
 
 
-def test_a_data_set_that_is_not_a_json_object_is_rejected() -> None:
+def test_initial_data_that_is_not_a_json_object_is_rejected() -> None:
     for data in ("[]", "3", '"restored"'):
         with pytest.raises(BadState, match="expected a JSON object"):
             OrderState().start(data)

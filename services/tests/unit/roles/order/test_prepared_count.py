@@ -48,7 +48,7 @@ def test_the_state_after_an_upgrade_is_the_same_however_many_orders_were_scanned
     assert len(digests) == 1
 
 
-def test_a_follower_that_scanned_the_ledger_before_an_upgrade_reads_only_newer_rows_during_it(
+def test_a_catalog_replica_that_scanned_the_ledger_as_a_follower_reads_only_newer_rows_to_upgrade(
     monkeypatch,
 ):
     shop, read = venue(level=5), []

@@ -101,7 +101,8 @@ def lose_the_response(store, request, meanwhile):
 def test_a_confirmation_has_an_unknown_outcome_if_its_reply_is_lost_and_the_order_is_cancelled(
     sold,
 ):
-    """A rejection would claim that the confirmation had no effect. A later request is rejected."""
+    """A rejection would claim that the confirmation had no effect. A later confirmation returns the
+    cancelled order."""
     store = WiredShop(sold=sold)
     store.ask(cart(("a", 1), hold_seconds=60))
     assert isinstance(lose_the_response(store, confirm(1), cancel(1)), OutcomeUnknown)
@@ -109,7 +110,7 @@ def test_a_confirmation_has_an_unknown_outcome_if_its_reply_is_lost_and_the_orde
     assert store.ask(confirm(1)).order.state == "cancelled"
 
 
-def test_a_lost_reply_still_gives_a_definite_outcome_for_a_cancellation_or_a_no_op_confirmation(
+def test_a_cancellation_or_a_no_op_confirmation_has_a_known_outcome_even_if_its_reply_is_lost(
     sold,
 ):
     """Either the outcome reports success, or no earlier attempt can have taken effect."""

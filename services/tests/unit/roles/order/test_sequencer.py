@@ -28,7 +28,7 @@ def check_window(sequencer: SaleSequencer) -> None:
     assert sequencer.reach + 1 not in sequencer._buffer
 
 
-def test_six_sales_are_released_in_order_whatever_their_arrival_order() -> None:
+def test_six_sales_are_ready_to_be_proposed_in_ledger_order_whatever_their_arrival_order() -> None:
     """Each sale is offered twice, and is released once."""
     for order in itertools.permutations(SALES[:6]):
         sequencer = SaleSequencer()
@@ -42,7 +42,9 @@ def test_six_sales_are_released_in_order_whatever_their_arrival_order() -> None:
 
 
 @pytest.mark.parametrize("broken", [5, BUFFER_LIMIT + 100])
-def test_the_sequencer_accepts_sales_up_to_the_first_wrong_hash_or_until_its_buffer_is_full(broken):
+def test_the_sequencer_verifies_sales_up_to_the_first_wrong_hash_or_until_its_buffer_is_full(
+    broken,
+):
     """The lowest numbers are kept, in whichever order they arrive."""
     sales, sequencer = list(SALES), SaleSequencer()
     sales[broken] = replace(sales[broken], chain="0" * 32)
@@ -81,7 +83,7 @@ def test_a_sequencer_that_starts_after_sale_4_rejects_sale_4_and_accepts_sale_5(
     assert sequencer.ready() == SALES[4:5]
 
 
-def test_a_sale_from_another_ledger_is_never_released() -> None:
+def test_a_sale_from_another_ledger_is_never_ready_to_be_proposed() -> None:
     """Its number is right, but its hash is wrong. Beyond a gap, it is buffered until it can be
     checked."""
     foreign = replace(SALES[1], request_id="foreign")
@@ -115,7 +117,7 @@ def test_a_buffered_sale_becomes_ready_when_the_missing_sales_before_it_are_comm
     check_window(sequencer)
 
 
-def test_the_number_of_sales_in_flight_is_limited() -> None:
+def test_at_the_limit_of_sales_in_flight_more_become_ready_only_as_earlier_sales_commit() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[: IN_FLIGHT_LIMIT + 10]:
         sequencer.add(sale)
