@@ -104,7 +104,7 @@ def test_a_holder_applies_and_acknowledges_an_invalidation_that_precedes_its_lea
     assert holder.put("item:2", "fine", 19, SESSION, 3)
 
 
-def test_forgetting_an_invalidated_key_blocks_caching_of_older_values_for_all_keys() -> None:
+def test_a_holder_with_too_many_invalidations_raises_the_minimum_log_index_of_all_keys() -> None:
     holder = with_lease(new_holder(copies=1))
     minimum_indexes = MINIMUM_INDEXES_PER_COPY
     for number in range(minimum_indexes + 1):
@@ -199,7 +199,7 @@ def test_a_lost_stream_to_the_leader_ends_the_session() -> None:
     assert holder.session(2) == ""
 
 
-def test_a_rejection_from_a_newer_epoch_ends_the_session() -> None:
+def test_a_lease_rejection_ends_the_session_only_if_it_comes_from_a_newer_epoch() -> None:
     """The leader that granted the lease has been replaced."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)

@@ -35,7 +35,7 @@ def test_an_unrequested_grant_is_ignored(lease: float) -> None:
     assert holder.status(0)["session"] == ""
 
 
-def test_an_offer_from_a_replica_that_was_not_asked_is_ignored() -> None:
+def test_a_session_offer_from_a_replica_that_was_not_asked_is_ignored() -> None:
     """Only the replica that was asked may rely on the session."""
     holder = new_holder()
     holder.tick(0, 0)
@@ -90,7 +90,7 @@ def test_a_holder_without_a_session_does_not_retry_early_when_its_request_is_rej
     assert holder.wake_at() == LEASE / RENEWALS_PER_LEASE
 
 
-def test_an_offer_that_arrives_after_close_is_ignored() -> None:
+def test_a_closed_holder_ignores_a_session_offer() -> None:
     holder = new_holder()
     holder.tick(0, 0)
     holder.close()
@@ -113,7 +113,7 @@ def test_a_lease_is_invalid_at_its_exact_expiry_time() -> None:
     assert not holder.put("item:1", "x", 11, SESSION, LEASE)
 
 
-def test_a_renewal_that_arrives_after_expiry_does_not_revive_the_session() -> None:
+def test_a_renewal_grant_that_arrives_after_the_lease_expired_does_not_revive_the_session() -> None:
     """The lease has expired even though no call noticed that in the meantime."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)

@@ -19,7 +19,7 @@ def gets_lease(leader: LoneLeader, holder: str) -> bool:
     return any(isinstance(each, m.Granted) and each.lease_ms > 0 for _, each in answers)
 
 
-def test_unaccepted_session_offers_are_bounded_and_expire() -> None:
+def test_unaccepted_session_offers_are_limited_in_number_and_expire() -> None:
     """Holders that request a session and then crash must not lock other holders out."""
     leader = LoneLeader()
     for number in range(3 * MOST_HOLDERS):
@@ -40,7 +40,7 @@ def test_simultaneous_renewals_from_one_holder_get_one_grant() -> None:
     assert len(answers) == 1
 
 
-def test_sessions_are_bounded_and_an_expired_session_frees_its_slot() -> None:
+def test_at_the_session_limit_a_new_holder_gets_no_lease_until_a_session_expires() -> None:
     leader = LoneLeader()
     for number in range(MOST_HOLDERS):
         [(_, offer)] = leader.receive(m.Renew(f"f{number}", "", 0.0), after=0.001)
@@ -57,7 +57,7 @@ def propose(leader: LoneLeader, keys: tuple[str, ...] = KEYS) -> list[tuple[str,
     return leader.core.step([fx.Propose("token", "word", keys)], leader.now, 1).to_holders
 
 
-def test_cache_invalidation_runs_in_parallel_with_replication() -> None:
+def test_an_invalidation_is_sent_when_its_write_is_proposed_and_not_again_at_commit() -> None:
     """The invalidation is sent once, and the entry becomes visible when the holder acknowledges
     it."""
     leader = LoneLeader()

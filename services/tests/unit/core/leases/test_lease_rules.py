@@ -40,7 +40,7 @@ def test_an_acknowledgement_does_not_cover_earlier_invalidations() -> None:
     assert leader.state.visible_index == second
 
 
-def test_a_silent_holder_delays_a_write_until_its_lease_expires() -> None:
+def test_a_silent_holder_keeps_a_write_invisible_until_its_lease_expires() -> None:
     """The leader waits 1% longer, because the holder's clock may be slower. Then the session
     ends."""
     leader = LoneLeader()
@@ -67,7 +67,7 @@ def test_a_lease_is_not_renewed_while_an_acknowledgement_is_overdue() -> None:
     assert leader.renew("f", session) == ["Granted"]
 
 
-def test_a_returned_lease_no_longer_delays_writes() -> None:
+def test_a_write_waiting_for_a_holder_becomes_visible_once_the_holder_returns_its_lease() -> None:
     """Both the holder and the session must match."""
     leader = LoneLeader()
     session = leader.session("f")

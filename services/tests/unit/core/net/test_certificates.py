@@ -163,7 +163,7 @@ def test_peers_at_most_two_steps_apart_in_enabling_tls_connect_in_both_direction
 
 
 @pytest.mark.parametrize("days", [-1, 3], ids=["not yet valid", "expired"])
-def test_a_certificate_outside_its_validity_period_is_reported_and_not_loaded(
+def test_an_expired_or_not_yet_valid_certificate_is_reported_and_its_replacement_waits_until_valid(
     authority, monkeypatch, days
 ):
     """The replacement applies once it is valid, without another change of its files."""
@@ -183,7 +183,7 @@ def test_a_certificate_outside_its_validity_period_is_reported_and_not_loaded(
     ("old", "new", "is_used"),
     [((), (1,), False), ((), (2, 1), False), ((2, 1), (2, 1), True), ((), (2,), True)],
 )
-def test_a_chain_with_an_expired_intermediate_is_not_used(
+def test_a_new_chain_with_an_expired_issuer_is_loaded_only_if_that_issuer_is_a_root_already_in_use(
     authority, tmp_path, monkeypatch, old, new, is_used
 ):
     """Clients ignore an expired cross-signature at the end, so that must not block a renewal."""

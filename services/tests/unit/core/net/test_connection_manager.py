@@ -131,7 +131,7 @@ def test_abandoning_a_call_wakes_the_waiting_thread() -> None:
         assert seen == ["abandoned"]
 
 
-def test_a_callback_is_called_once_with_the_response_or_none() -> None:
+def test_a_calls_callback_runs_once_with_the_response_or_with_none_if_there_is_no_stream() -> None:
     """The driver must not block on a call."""
     ends: list[object] = []
 
@@ -147,7 +147,9 @@ def test_a_callback_is_called_once_with_the_response_or_none() -> None:
     assert ends == [QUERY, None]
 
 
-def test_calls_in_flight_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_call_beyond_the_in_flight_limit_fails_as_overloaded(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """A call beyond the limit fails as overloaded, before anything is sent."""
     monkeypatch.setattr(connection_manager, "CALLS_IN_FLIGHT", 0)
     with pair(echo) as (listener, connections):
@@ -188,7 +190,7 @@ def test_heartbeats_and_disconnects_reach_their_callbacks() -> None:
         eventually(lambda: changes == ["catalog-0 down"], "the loss")
 
 
-def test_each_role_dials_only_the_peers_that_it_needs() -> None:
+def test_the_catalog_dials_only_its_own_group_and_the_other_roles_dial_both_groups() -> None:
     """Frontends and caches dial both groups, and frontends also dial the caches. Replicas dial the
     rest of their own group, and order replicas also dial the catalog."""
     environ = {"EMPORIUM_ID": "1", "EMPORIUM_DATA_DIR": "x"}

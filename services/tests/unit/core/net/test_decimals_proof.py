@@ -29,7 +29,7 @@ def connect(acceptor, connector):
 
 
 @pytest.mark.parametrize("other", [YEN, ROTATING, RELEASED])
-def test_a_peer_with_zero_price_decimals_connects_during_a_secret_rotation_or_an_upgrade(other):
+def test_peers_connect_if_their_price_decimals_match_or_one_is_too_old_to_state_them(other):
     """Release 0.3.0 does not state its number of decimal places."""
     connect(YEN, other)
     connect(other, YEN)

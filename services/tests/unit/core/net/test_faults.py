@@ -8,7 +8,7 @@ from emporium._core.net.faults import FaultRule, FaultTable
 from tests.support.waiting import eventually
 
 
-def test_an_empty_fault_table_is_inactive_and_changes_nothing() -> None:
+def test_an_empty_fault_table_is_inactive_and_neither_drops_nor_delays_frames() -> None:
     table = FaultTable("catalog-0")
     assert not table.active
     assert table.plan("catalog-1") == (0.0,)

@@ -109,7 +109,7 @@ def test_an_oversize_frame_is_rejected_by_its_length_prefix() -> None:
         incoming.next_body()
 
 
-def test_an_oversize_record_is_not_sent() -> None:
+def test_packing_an_oversize_record_raises_a_frame_error() -> None:
     with pytest.raises(FrameError, match=r"\d+ bytes"):
         frames.pack(Ask(1, 1.0, "", "x" * frames.MAXIMUM_BODY_BYTES))
 
@@ -194,7 +194,7 @@ def _versions(spoken: Versions) -> set[int]:
     ("acceptor", "connector", "version"),
     [((1, 1), (2, 1), 1), ((2, 1), (1, 1), 1), ((2, 1), (2, 1), 2), ((3, 2), (2, 1), 2)],
 )
-def test_a_handshake_agrees_on_a_version(
+def test_a_complete_handshake_succeeds_with_the_newest_common_version(
     acceptor: tuple[int, int], connector: tuple[int, int], version: int
 ) -> None:
     """Each side parses the other's records with its own range, and both prove the same choice."""

@@ -96,7 +96,7 @@ def test_batched_calls_are_written_to_each_peer_once_per_event_loop_iteration() 
     assert [received(sock) for sock in sockets] == [CALLS * 2] * 2
 
 
-def test_the_size_of_a_shared_frame_is_bounded() -> None:
+def test_records_share_a_frame_up_to_a_size_limit_and_a_larger_record_gets_its_own_frame() -> None:
     """Only a frame with a single record may exceed the size bound."""
     small, large = b"s" * (gathering.BATCH_BYTES // 3), b"l" * (2 * gathering.BATCH_BYTES)
     bodies = gathering.joined([large, small, small, small, large])

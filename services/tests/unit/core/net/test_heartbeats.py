@@ -25,7 +25,7 @@ HEARTBEAT = Heartbeat("", 0, "i0", 1, 1, 1, *[False] * 6, 0, 0, "g")
         ("order", False, ["frontend"]),
     ],
 )
-def test_caches_and_order_replicas_get_heartbeats_only_from_the_catalog_leader(
+def test_outside_its_group_a_replica_sends_heartbeats_only_to_frontends_unless_it_leads_the_catalog(
     monkeypatch, role, leading, receivers
 ):
     """Frontends get every heartbeat. The other roles would wake up only to discard the rest."""

@@ -21,7 +21,7 @@ from tests.support.waiting import eventually
     [(FRONTEND, [Nominated(2, 7)], 0), (Peer("cache", 0), [], 1)],
     ids=str,
 )
-def test_a_replica_accepts_a_leader_nomination_from_a_frontend_but_not_from_a_cache(
+def test_the_transport_delivers_a_leader_nomination_from_a_frontend_but_not_from_a_cache(
     sender: Peer, events: list[object], misplaced: int
 ) -> None:
     """The same message from another role is counted and dropped."""

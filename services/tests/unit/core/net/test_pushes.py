@@ -70,7 +70,7 @@ def test_the_catalog_pushes_over_the_stream_that_the_order_replica_opened() -> N
 
 @pytest.mark.parametrize("sender", [FRONTEND, Peer("cache", 0)], ids=str)
 def test_the_catalog_drops_messages_pushed_by_a_frontend_or_a_cache(sender: Peer) -> None:
-    """The same message from another role is counted and dropped."""
+    """The message is counted as misplaced."""
     delivered: list[object] = []
     catalog = transport(CATALOG, {"catalog": {}}, delivered)
     catalog.start()
@@ -95,7 +95,7 @@ def test_the_memory_transport_delivers_a_push_only_to_a_started_replica() -> Non
     assert delivered == [Pushed("catalog", 0, (PART,))]
 
 
-def test_pushes_beyond_the_frame_limit_arrive_in_order():
+def test_pushed_messages_that_together_exceed_the_frame_size_limit_all_arrive_in_order():
     """One step may push many large carts."""
     sale = Sale(1, "k" * 200_000, "item", 1, "buy", 1, 1, "")
     parts = [LedgerPart(number, (sale,), 3, 9) for number in range(45)]

@@ -322,8 +322,8 @@ def test_a_handshake_message_with_arbitrary_json_fields_is_rejected(fields: list
 # --- permits ---
 
 
-def test_the_oldest_connection_of_the_busiest_address_is_evicted() -> None:
-    """A single address cannot evict the connections of another address."""
+def test_at_the_connection_limit_the_oldest_connection_of_the_busiest_address_is_evicted() -> None:
+    """The busiest address cannot evict the connections of another address."""
     permits: ConnectionPermits[str] = ConnectionPermits(4, 1_000.0)
     assert [permits.take(f"a{number}", "a", number) for number in range(3)] == [None] * 3
     assert permits.take("b0", "b", 3.0) is None

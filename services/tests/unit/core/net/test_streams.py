@@ -85,7 +85,9 @@ def test_a_server_paused_for_too_long_closes_the_stream_and_discards_unread_inpu
         assert listener.records == [RENEW]
 
 
-def test_a_wrong_secret_is_rejected_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_connector_with_a_wrong_secret_is_rejected_repeatedly_and_logs_the_reason_once(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     with (
         listening() as listener,
         dialling(listener.server.port, credentials_of([OTHER_SECRET])) as connections,
@@ -354,7 +356,7 @@ def test_sending_never_blocks_and_a_full_queue_drops_records(
         eventually(lambda: listener.records[-1] == RENEW, "the next one")
 
 
-def test_the_handshake_timeout_is_four_times_the_connect_timeout(
+def test_a_connectors_handshake_timeout_is_four_times_its_connect_timeout(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A busy machine that has accepted the connection must not be treated as dead."""

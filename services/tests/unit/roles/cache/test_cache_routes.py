@@ -164,7 +164,9 @@ def test_a_fill_from_another_lease_session_or_older_than_an_invalidation_is_not_
     assert cache.cache_client.copies() == {}
 
 
-def test_invalidating_an_item_drops_its_entry_and_the_lists_that_contain_it(cache: Cache) -> None:
+def test_the_invalidate_route_drops_the_items_entry_and_the_lists_that_contain_the_item(
+    cache: Cache,
+) -> None:
     cache.put("/put_lookup_cache", FILL)
     cache.put("/put_search_cache", LIST)
     answer = cache.client.get("/invalidate_cache?item_number=1", headers=OPERATOR)
@@ -243,7 +245,7 @@ def test_write_routes_need_the_operator_token_and_the_right_method(
     assert cache.client.head("/invalidate_cache?item_number=1").status_code == 405
 
 
-def test_the_status_shows_the_lease_and_the_counters(cache: Cache) -> None:
+def test_the_status_shows_the_role_whether_a_lease_is_held_and_the_hit_count(cache: Cache) -> None:
     told = cache.client.get("/v1/status").get_json()
     assert told["role"] == "cache"
     assert told["lease"] is True

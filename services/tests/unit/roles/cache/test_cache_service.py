@@ -82,7 +82,7 @@ def new_service(session: str = "s", minimum_index: int = 0) -> tuple[CacheServic
         ("lists", OF_ALL, SearchCache(""), ["put_search_cache,", "search,"]),
     ],
 )
-def test_a_read_after_a_fill_hits_and_both_requests_are_logged(
+def test_a_read_after_a_fill_hits_and_both_requests_appear_in_the_activity_log(
     key: str, value: object, question: object, lines: list[str]
 ) -> None:
     service, written = new_service()

@@ -93,7 +93,7 @@ def pages_of(books: Inventory, topic: str = "", limit: int = 0) -> list[list[str
 
 
 @pytest.mark.parametrize("limit", [1, 2, 3, 7, 8, 9])
-def test_pages_list_every_item_once_and_in_order(limit: int) -> None:
+def test_the_pages_of_an_item_list_contain_every_item_once_and_in_order(limit: int) -> None:
     books = shop(8, topics=3)
     for topic in ("", "topic 0", "topic 2", "none"):
         whole = [book.item for book in books.topic(topic)]
@@ -106,7 +106,7 @@ def test_pages_list_every_item_once_and_in_order(limit: int) -> None:
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize("title", ["t", '"' * 200, "東" * 200, "\U0001f600" * 200])
-def test_a_page_fits_into_a_message_even_with_long_titles(title: str) -> None:
+def test_an_item_list_page_stays_below_its_byte_limit_even_with_long_titles(title: str) -> None:
     """A store of ordinary size still needs only one page."""
     books = shop(20_000, title)
     pages = pages_of(books)

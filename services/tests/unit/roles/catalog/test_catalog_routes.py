@@ -68,7 +68,7 @@ def test_an_operator_updates_cost_and_stock(query: str, price: int, stock: int) 
 
 @pytest.mark.parametrize("body", [b'{"item_number":"2","stock":7}', b""])
 @pytest.mark.parametrize("query", ["?item_number=1&stock=1", ""])
-def test_a_chunked_update_body_is_treated_like_a_body_with_a_content_length(
+def test_a_chunked_update_succeeds_only_with_a_non_empty_body_and_no_query_string(
     query: str, body: bytes
 ) -> None:
     """A body together with a query string is rejected, because the request is ambiguous."""
@@ -113,7 +113,7 @@ def test_a_null_in_an_update_keeps_the_current_value() -> None:
     assert (store.items["1"].price, store.items["1"].stock) == (price, 5)
 
 
-def test_an_update_that_would_make_the_stock_negative_fails() -> None:
+def test_an_update_that_would_make_the_stock_negative_returns_the_result_failed() -> None:
     client, _, _ = make()
     answer = client.get("/update?item_number=1&stock=-9", headers=OPERATOR)
     assert answer.get_json() == {"result": "Failed"}
@@ -152,7 +152,7 @@ def test_an_update_that_would_make_the_stock_negative_fails() -> None:
         ("/heart_beat", 404, "not-found", ""),
     ],
 )
-def test_bad_input_gets_a_400_that_names_the_field_or_a_404(
+def test_a_bad_parameter_gets_a_400_that_names_it_and_an_unknown_item_or_route_gets_404(
     path: str, status: int, slug: str, field: str
 ) -> None:
     """Internal messages have no routes."""

@@ -148,7 +148,7 @@ def test_a_sale_is_timestamped_with_the_later_of_cluster_time_and_the_leaders_cl
     assert take(replica, "r2").sale.stamp == START + 9
 
 
-def test_a_follower_rejects_writes_and_names_the_leader() -> None:
+def test_a_follower_replies_not_leader_to_deductions_registrations_and_forwarded_changes() -> None:
     replica = catalog(leading=False, leader=2, epoch=7)
     asked = (
         take_stock("r1"),
@@ -250,7 +250,7 @@ def test_a_malformed_request_is_rejected_before_it_is_proposed() -> None:
     assert not replica.context.proposed
 
 
-def test_an_out_of_stock_purchase_gets_overloaded_while_the_rejection_table_is_full() -> None:
+def test_an_out_of_stock_purchase_gets_overloaded_while_the_only_rejection_table_is_full() -> None:
     """The idempotency key stays unused, and the response says when the oldest rejection expires.
     Retries, sales and item changes still work."""
     state = open_catalog()
@@ -284,7 +284,7 @@ def test_a_buy_only_store_rejects_a_sell_back_as_malformed() -> None:
     assert not replica.context.proposed
 
 
-def test_the_number_of_pending_requests_is_bounded() -> None:
+def test_a_read_beyond_the_limit_on_pending_requests_is_rejected_as_overloaded() -> None:
     """Further requests are rejected at once, until the pending requests time out."""
     replica = catalog()
     for number in range(OPEN_LIMIT):
@@ -344,7 +344,7 @@ def test_a_subscribed_order_replica_gets_sales_committed_together_in_one_message
     assert [(part.after, len(part.sales)) for part in parts(replica)] == [(1, 2)]
 
 
-def test_a_sale_is_streamed_to_order_replicas_only_after_cache_invalidation_reaches_it() -> None:
+def test_a_sale_is_streamed_to_order_replicas_only_after_its_cache_invalidation_completes() -> None:
     """Applying a sale is not enough: a lease holder may still serve an older cache entry."""
     replica = catalog(visible_index=2)
     replica.receive(FollowLedger(0), role="order")
@@ -425,7 +425,7 @@ def test_a_topic_is_matched_exactly_and_an_empty_topic_lists_all_items() -> None
     assert replica.context.activity[0] == "query_by_topic,a"
 
 
-def test_a_read_that_no_majority_confirms_fails_and_is_not_logged() -> None:
+def test_a_read_that_no_majority_confirms_fails_and_writes_no_line_to_the_activity_log() -> None:
     """The failure comes from the core or from the request's deadline."""
     replica = catalog()
     for status, expected in (

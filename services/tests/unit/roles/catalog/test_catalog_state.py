@@ -87,7 +87,7 @@ def test_a_stock_deduction_records_a_sale_with_number_price_and_chain_hash() -> 
     assert stock(state, "2") == 3
 
 
-def test_a_retry_returns_the_same_sale_and_a_reused_key_is_a_conflict() -> None:
+def test_a_retry_returns_the_same_sale_and_another_purchase_with_its_key_is_a_conflict() -> None:
     """A purchase's fingerprint is its item, quantity and side."""
     state = open_catalog()
     first = state.apply(3, take("r1"))
@@ -117,8 +117,8 @@ def test_competing_purchases_never_sell_more_than_the_stock() -> None:
     assert state.ledger.length == 3
 
 
-def test_a_late_deduction_or_one_from_a_stale_order_leader_only_advances_cluster_time() -> None:
-    """Another group, an older epoch or a missed deadline leaves the idempotency key unused."""
+def test_a_deduction_that_is_late_or_from_a_stale_leader_is_rejected_with_its_key_unused() -> None:
+    """A stale leader has another group or an older epoch. Cluster time still advances."""
     state = open_catalog()
     state.apply(3, register(epoch=4))
     late = take("r1", stamp=START + 50, order_epoch=4, deadline_stamp=START + 49)
@@ -285,7 +285,7 @@ def test_starting_with_invalid_initial_data_raises() -> None:
             CatalogState().start(data)
 
 
-def test_an_inconsistent_snapshot_is_rejected() -> None:
+def test_restoring_from_an_inconsistent_or_malformed_snapshot_raises() -> None:
     state = open_catalog()
     state.apply(3, take("r1"))
     state.apply(4, take("r2"))

@@ -50,8 +50,8 @@ def test_an_item_change_gets_a_retry_delay_if_the_idempotency_table_is_full(
     assert isinstance(late, ItemChanged)
 
 
-def test_rejections_expire_oldest_first_at_a_constant_cost_each() -> None:
-    """A dict that is emptied from its front would get slower with each deleted entry."""
+def test_rejections_expire_oldest_first_and_each_counts_as_a_fixed_number_of_bytes() -> None:
+    """Each rejection expires a day after it was added, and the digest ends as it began."""
     refusals = Refusals()
     empty = refusals.digest
     for number in range(100_000):

@@ -26,7 +26,7 @@ def reject(store, count):
     return carts
 
 
-def test_a_rejected_order_still_gets_its_specific_reason_when_the_rejection_table_is_full(store):
+def test_a_rejected_order_gets_its_specific_reason_even_if_the_main_rejection_table_is_full(store):
     """This also holds for plain purchases and for lookups by idempotency key."""
     *_, last = reject(store, 20)
     assert len(store.state.refusals) == KEPT

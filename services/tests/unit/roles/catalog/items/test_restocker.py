@@ -89,7 +89,7 @@ def test_applying_a_restock_with_an_invalid_threshold_or_target_raises_and_chang
     assert state.digest() == before
 
 
-def test_the_leader_proposes_a_restock_each_interval_while_an_item_is_low() -> None:
+def test_the_leader_proposes_a_restock_after_an_interval_only_if_an_item_is_low_on_stock() -> None:
     replica = catalog()
     replica.wait(1)
     replica.wait(INTERVAL_MS - 1)
@@ -109,7 +109,7 @@ def test_the_leader_proposes_a_restock_each_interval_while_an_item_is_low() -> N
     assert stock(machine(replica), "2") == 100
 
 
-def test_a_failed_restock_is_proposed_again_after_one_interval() -> None:
+def test_a_restock_with_an_unknown_outcome_is_proposed_again_after_one_interval() -> None:
     replica = catalog()
     replica.wait(1)
     replica.wait(INTERVAL_MS)

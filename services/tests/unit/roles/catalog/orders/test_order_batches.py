@@ -188,7 +188,7 @@ def test_the_number_of_order_lines_per_log_entry_is_bounded() -> None:
     assert len(leader.outcomes()) == 2 * per_entry + 3
 
 
-def test_the_number_of_pending_orders_is_bounded() -> None:
+def test_an_order_beyond_the_limit_on_pending_orders_is_rejected_as_overloaded() -> None:
     """An order beyond the limit is rejected as overloaded until the others are committed."""
     leader = Leader()
     leader.submit(*[take_stock("same") for _ in range(OPEN_LIMIT + 1)])
@@ -255,7 +255,9 @@ def test_each_request_handler_gets_its_own_result_from_a_committed_batch() -> No
 @pytest.mark.parametrize(
     "invalid", [take_stock("bad", quantity=0), take_stock("bad", order_epoch=2**63)]
 )
-def test_an_invalid_order_does_not_affect_its_batch(invalid: TakeStock) -> None:
+def test_an_invalid_order_is_rejected_as_malformed_and_the_orders_sent_with_it_succeed(
+    invalid: TakeStock,
+) -> None:
     """Only the invalid order is malformed, whether the request or the command check finds it."""
     leader = Leader()
     leader.submit(take_stock("a"), invalid, take_stock("b"))
@@ -273,7 +275,7 @@ def test_a_batch_above_the_entry_size_limit_is_split() -> None:
     assert (leader.outcomes(), leader.state.ledger.orders) == ({}, 2)
 
 
-def test_a_batch_entry_with_an_invalid_command_changes_nothing() -> None:
+def test_a_batch_entry_with_one_invalid_command_raises_and_none_of_its_commands_applies() -> None:
     """All commands are checked before the first is applied."""
     state, valid = catalog_state(), take_stock("a")
     before = state.digest()

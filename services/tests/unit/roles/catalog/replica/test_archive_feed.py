@@ -98,8 +98,8 @@ def test_the_leader_tells_an_archiver_how_long_ago_an_upload_last_succeeded():
     assert leader.report(3, "denied", uploading=True).silent_ms == 0
 
 
-def test_a_new_leader_starts_without_any_archive_status():
-    """It also discards the status from its own earlier leadership."""
+def test_a_reelected_leader_forgets_the_archiver_reports_from_its_earlier_leadership():
+    """The unverified time starts again at zero."""
     leader = Leader()
     leader.report(3, archiver="a", verified=leader.clock - 9_000)
     leader.report(3, archiver="b")

@@ -124,7 +124,7 @@ def test_a_large_snapshot_is_written_to_disk_in_several_small_parts(monkeypatch)
 def test_a_large_snapshot_escapes_non_latin_1_characters_only_if_rare_and_in_the_new_format(
     monkeypatch, title, escaped, level
 ):
-    """The JSON document stays the same, and at a released level so does its text."""
+    """The JSON document stays the same."""
     state = CatalogState()
     state.start(data_set([ItemState("a", title, "", 1, 1)], level=level))
     small = state.head()
