@@ -107,7 +107,7 @@ def test_a_stock_deduction_is_answered_only_after_it_is_applied() -> None:
     """Like a sale, a rejection waits until its index is visible."""
     replica = catalog()
     request(replica, take_stock("r1"))
-    assert not replica.context.said
+    assert not replica.context.pushes
     (_, command) = replica.context.proposed[0]
     proposed = wire.decode(command)
     assert isinstance(proposed, Take)

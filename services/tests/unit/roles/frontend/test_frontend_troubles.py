@@ -449,11 +449,11 @@ def test_purchases_above_the_rate_limit_get_429_except_for_operators() -> None:
     assert shop.client.get("/buy/1", headers=OPERATOR).get_json() == {"result": "Success"}
 
 
-def test_a_queued_purchase_rerun_with_the_same_key_gets_200_despite_the_rate_limit() -> None:
+def test_a_purchase_that_resumes_from_the_queue_is_not_charged_to_the_rate_limit_again() -> None:
     """It was counted on arrival, and its handler runs again when it gets a slot."""
     shop = make_frontend(purchases=1)
     assert order(shop.client, BODY).status_code == 201
     turn = QueuedRequest(lambda _: None)
     turn.begun = True
     with serving(turn):
-        assert order(shop.client, BODY).status_code == 200
+        assert order(shop.client, BODY, "another-key-00001").status_code == 201

@@ -248,7 +248,7 @@ def check(world: World) -> None:
 
 
 @pytest.mark.parametrize("seed", sampled(range(12), 2))
-def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
+def test_each_purchase_is_sold_once_despite_random_faults(seed: int) -> None:
     """After the faults stop, a retry of each request gets the outcome that the ledger has."""
     world = World(seed)
     for _ in range(STEPS):
@@ -335,7 +335,7 @@ def test_the_exactly_once_test_detects_each_injected_bug(
     monkeypatch.setattr(owner, name, bug)
     for seed in range(8):
         try:
-            test_every_purchase_is_done_once_whatever_is_lost(seed)
+            test_each_purchase_is_sold_once_despite_random_faults(seed)
         except (AssertionError, KeyError, BadState):
             return
     pytest.fail("no seed sees it")

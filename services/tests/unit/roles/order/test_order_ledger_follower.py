@@ -186,8 +186,14 @@ def test_a_reelected_leader_registers_at_once_even_if_it_was_behind_the_ledger_b
     feed.follower.stop()
     feed.begin()
     assert len(feed.due()) == 1
+
+
+def test_a_reelected_leader_ignores_the_response_to_its_earlier_registration() -> None:
+    feed, register = begun()
+    feed.follower.stop()
+    feed.begin()
     feed.hear(register, LOST)
-    assert not feed.follower.mismatch, "an answer to the last leader"
+    assert not feed.follower.mismatch
 
 
 # --- registration ---
