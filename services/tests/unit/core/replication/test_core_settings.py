@@ -50,13 +50,13 @@ def test_settings_exactly_at_their_limits_are_accepted(changed: dict[str, Any]) 
     CoreSettings(**FINE | changed)
 
 
-def test_a_leader_rejects_lease_requests_when_leases_are_disabled() -> None:
+def test_a_leader_rejects_a_request_for_a_cache_lease_when_leases_are_disabled() -> None:
     lone = LoneLeader(lease_ms=0.0)
     assert lone.receive(m.Renew("holder", "", lone.now)) == [("holder", m.NotGranted(-1, 1))]
     assert not lone.step()
 
 
-def test_a_leader_that_shuts_down_looks_for_a_successor_four_times_per_heartbeat() -> None:
+def test_a_lone_leader_keeps_leading_during_shutdown_and_wakes_every_quarter_heartbeat() -> None:
     lone = LoneLeader()
     often = lone.core.replica.settings.heartbeat_interval_ms / 4
     lone.step(fx.ShutDown())

@@ -126,7 +126,7 @@ def test_a_leader_crash_is_detected_by_a_probe_also_after_an_earlier_failover() 
         made.play([f"start {dead}", "run 300"])
 
 
-def test_each_pre_vote_is_logged_even_if_it_repeats_the_epoch() -> None:
+def test_each_partition_of_a_follower_reports_one_pre_vote_event_even_for_the_same_epoch() -> None:
     """Operators need these events to diagnose a flapping network."""
     made = group()
     for _ in range(2):

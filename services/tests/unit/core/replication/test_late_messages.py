@@ -108,7 +108,7 @@ def test_a_mismatched_append_is_rejected_with_the_index_to_retry_from() -> None:
     assert wired.deliver(2, 1, fits) == [m.Appended(2, accepted=True, match=index, round=9)]
 
 
-def test_a_follower_rejects_messages_of_a_deposed_leader_with_the_newer_epoch() -> None:
+def test_a_follower_rejects_a_deposed_leaders_messages_and_replies_with_the_newer_epoch() -> None:
     wired, index = with_suffix()
     wired.deliver(2, 1, wired.append(1, epoch=3, previous=index, commit=index))
     before = wired.group.play(["log 1"])[-1]
@@ -228,7 +228,7 @@ def answer_of(wired: Wired, replica: int, **changed: Any) -> fx.Received:
     return fx.Received(m.Envelope(state.group, replica, incarnation, replace(answer, **changed)))
 
 
-def test_a_leader_defers_handling_a_followers_acknowledgement_only_if_it_changes_nothing() -> None:
+def test_a_leader_defers_handling_a_followers_acknowledgement_only_if_it_is_redundant() -> None:
     """The leader's own write commits nothing, and the second follower's acknowledgement is
     redundant."""
     wired = Wired()
@@ -378,7 +378,7 @@ def test_a_violated_state_invariant_raises_an_invariant_error(
         core.end()
 
 
-def test_a_replica_follows_a_new_leader_whose_first_message_reports_deleted_entries() -> None:
+def test_a_replica_follows_a_new_leader_whose_first_message_reports_compacted_entries() -> None:
     wired, index = with_suffix()
     wired.deliver(2, 1, m.EntriesDeleted(3, index + 5, 9))
     assert (wired.state(1).epoch, wired.state(1).known_leader) == (3, 2)

@@ -108,7 +108,7 @@ def test_check_quorum_makes_a_leader_step_down_without_a_majority() -> None:
     assert any("0 event stepped_down epoch 1: no majority answered" in line for line in lines)
 
 
-def test_a_conflict_hint_repairs_a_diverged_log_after_one_rejected_append() -> None:
+def test_a_deposed_leader_with_a_diverged_log_rejects_exactly_one_append_when_it_rejoins() -> None:
     """This is Raft's consistency check. The hint skips whole epochs."""
     lines = RaftGroup().replace_leader()
     refused = [line for line in lines if re.match(r"0 > . Appended .* refused", line)]

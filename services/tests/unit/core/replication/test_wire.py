@@ -98,7 +98,7 @@ def test_every_record_survives_an_encode_decode_round_trip(kind: type[Record]) -
 
 
 @pytest.mark.parametrize("kind", RECORDS, ids=lambda kind: kind.__name__)
-def test_record_validation_does_not_depend_on_previously_decoded_messages(
+def test_decode_validates_like_from_plain_even_after_a_valid_record_of_the_same_type(
     kind: type[Record],
 ) -> None:
     text = encode(record_of(kind, Random(kind.__name__)))
@@ -165,7 +165,7 @@ def test_malformed_text_raises_a_wire_error_that_gives_the_reason(
         decode(text)
 
 
-def test_truncated_or_corrupted_text_raises_only_wire_errors() -> None:
+def test_truncated_or_corrupted_text_either_decodes_or_raises_a_wire_error() -> None:
     random = Random(5)
     record = record_of(Append, random)
     text = encode(record)

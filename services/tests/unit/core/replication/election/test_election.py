@@ -70,7 +70,7 @@ def test_a_pre_vote_is_granted_once_a_probe_shows_that_the_leader_is_dead() -> N
     assert parts.take_sent() == [(2, m.PreVoted(2, GRANTED, 1))]
 
 
-def test_a_dead_follower_is_not_reported_as_a_dead_leader() -> None:
+def test_a_refused_probe_of_another_follower_marks_it_dead_but_reports_no_event() -> None:
     parts = Parts(0)
     parts.follow(1)
     part = election(parts)
@@ -142,7 +142,7 @@ def test_raft_grants_pre_votes_and_votes_only_for_up_to_date_logs() -> None:
         assert vote_of(parts) is granted
 
 
-def test_a_frontends_leader_nomination_is_rejected_and_logged_in_primary_backup_mode() -> None:
+def test_a_frontends_leader_nomination_is_rejected_with_an_event_in_primary_backup_mode() -> None:
     """This mode elects its leader without the frontends."""
     parts = Parts(0)
     assert election(parts).on_nominated(fx.Nominated(0, 0)) is None
@@ -164,8 +164,8 @@ def test_a_nominated_replica_campaigns_as_soon_as_the_leader_is_dead() -> None:
     assert part.tick() == ev.CampaignDue()
 
 
-def test_a_replica_delays_its_campaign_if_a_frontend_nominated_another_replica_as_leader() -> None:
-    """They wait for two heartbeats, plus a quarter of the timeout per rank."""
+def test_a_replica_that_is_not_the_nominee_waits_before_campaigning_after_the_leader_dies() -> None:
+    """It waits for two heartbeats, plus a quarter of the timeout per rank."""
     parts = Parts(0)
     parts.follow(2)
     part = election(parts, PickedLeader())
@@ -176,7 +176,7 @@ def test_a_replica_delays_its_campaign_if_a_frontend_nominated_another_replica_a
 
 
 def test_a_replica_rejects_its_nomination_for_an_old_epoch_or_while_it_is_shutting_down() -> None:
-    """A replica is unfit if it lacks entries, is shutting down or is not a voter."""
+    """A replica that is shutting down still accepts the nomination of another replica."""
     parts = Parts(0)
     parts.follow(1, epoch=5)
     part = election(parts, PickedLeader())
@@ -242,7 +242,7 @@ def test_lost_connections_trigger_only_one_leader_probe_at_a_time() -> None:
     assert parts.outbox.effects.probe == [1, 1]
 
 
-def test_a_replica_abandons_its_pre_vote_only_if_it_grants_one_to_a_higher_priority_peer() -> None:
+def test_granting_a_preferred_peers_pre_vote_ends_a_replicas_own_but_denying_it_does_not() -> None:
     for epoch, goes_on in ((1, True), (9, False)):
         parts = Parts(1)
         parts.writer.vote(1, 1)

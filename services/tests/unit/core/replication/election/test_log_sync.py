@@ -46,7 +46,7 @@ def test_a_candidate_fetches_the_entries_after_its_commit_index_part_by_part() -
     assert part.on_log_entries(parts.peer(2), whole) is None, "nothing is fetched any more"
 
 
-def test_log_sync_skips_compacted_entries_that_the_candidate_already_has() -> None:
+def test_log_sync_succeeds_if_the_candidate_has_the_entries_that_the_source_compacted() -> None:
     """The source has compacted these entries. The candidate has them, but has not committed
     them."""
     parts, part = syncing(1, 1)

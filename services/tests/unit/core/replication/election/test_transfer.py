@@ -129,7 +129,7 @@ def test_a_replicas_past_losses_of_leadership_stop_delaying_failback_after_ten_m
         assert part.tick() == event
 
 
-def test_a_leader_steps_down_if_its_queue_does_not_drain_during_a_transfer() -> None:
+def test_a_transferring_leader_steps_down_if_an_entry_stays_uncommitted_for_a_timeout() -> None:
     """The limit is one timeout from the start of the transfer, and the core wakes up for it."""
     parts, part = leader(0)
     parts.log(1)

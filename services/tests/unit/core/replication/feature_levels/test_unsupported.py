@@ -76,7 +76,7 @@ def run(group):
         (OrderState, wire.encode(RecordSales((FIRST,))).replace("]]]", ",1]]]")),
     ],
 )
-def test_a_state_machine_rejects_an_unknown_command_with_its_index_and_stays_unchanged(
+def test_a_state_machine_rejects_an_unknown_command_names_its_log_index_and_stays_unchanged(
     make, command
 ):
     """The error message must be one short line."""
@@ -150,7 +150,9 @@ def test_the_ledger_reports_a_sale_in_a_newer_releases_format_as_unsupported_not
         (m.COMMAND, '["SetLevel",99]'),
     ],
 )
-def test_a_follower_stops_at_an_unknown_consensus_entry_before_the_entry_commits(kind, command):
+def test_a_follower_raises_unsupported_at_an_unknown_consensus_entry_before_the_entry_commits(
+    kind, command
+):
     """Such an entry might change the quorum before it commits."""
     group = Group("order", "")
     leader = leader_of(group).core.replica

@@ -32,7 +32,7 @@ def test_the_round_trip_time_excludes_the_time_that_the_peer_waited_before_reply
     assert Pair().exchange(there=3.0, back=8.0) == 11.0
 
 
-def test_a_link_is_slow_only_after_four_slow_round_trips_and_fast_after_one():
+def test_the_round_trip_time_rises_only_after_four_slow_samples_and_falls_after_one_fast_sample():
     """The result is the minimum of the recent samples."""
     pair = Pair()
     pair.exchange()

@@ -65,7 +65,7 @@ def test_the_status_flags_a_clock_over_ten_seconds_ahead_of_the_live_peers() -> 
     assert not status(parts.replica)["clock_ahead"]
 
 
-def test_a_leader_serves_only_after_its_no_op_is_applied() -> None:
+def test_a_leader_reports_serving_and_leading_only_after_its_no_op_is_applied() -> None:
     """Until then, its state may be older than another leader's responses."""
     parts = Parts(0)
     parts.lead()
@@ -101,7 +101,7 @@ def test_a_follower_within_one_batch_of_the_commit_index_is_caught_up() -> None:
         assert status(parts.replica)["caught_up"] is caught_up
 
 
-def test_a_replica_without_a_group_reports_no_lag() -> None:
+def test_a_replica_that_knows_of_no_committed_entry_reports_a_lag_of_zero_entries() -> None:
     parts = Parts(0)
     parts.replica.commit = parts.replica.applied = 0
     assert status(parts.replica)["lag_entries"] == 0

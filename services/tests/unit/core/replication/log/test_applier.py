@@ -40,7 +40,7 @@ class Several(Words):
 
 def test_a_step_applies_a_bounded_number_of_entries() -> None:
     """A restart replays thousands of entries, and a leader that applied them in one step would lose
-    its leadership. An entry with many rows counts for more, but one entry is always applied."""
+    its leadership. An entry with many rows counts for more."""
     for words, expected in ((Words(), [[2, 3, 4], [5], []]), (Several(), [[2, 3], [4, 5], []])):
         parts = Parts(0, apply_entries=3)
         applier = Applier(parts.replica, parts.outbox, words)

@@ -77,7 +77,7 @@ def test_a_follower_commits_only_entries_verified_against_the_leaders_log() -> N
         assert parts.replica.commit == expected
 
 
-def test_a_follower_fetches_a_snapshot_when_the_leader_has_deleted_needed_entries() -> None:
+def test_a_follower_fetches_a_snapshot_when_the_leader_has_compacted_needed_entries() -> None:
     """The follower acknowledges the snapshot as soon as it is installed."""
     parts, part = following()
     deleted = m.EntriesDeleted(2, 9, 3)
@@ -90,7 +90,7 @@ def test_a_follower_fetches_a_snapshot_when_the_leader_has_deleted_needed_entrie
     assert part.on_deleted(parts.peer(0), deleted) is None
 
 
-def test_a_follower_ignores_old_appends_while_it_receives_a_snapshot() -> None:
+def test_a_follower_receiving_a_snapshot_ignores_appends_of_entries_its_leader_compacted() -> None:
     """It ignores only entries that the leader has deleted. The leader may need this follower for
     other entries, and so may a new leader."""
     parts, part = following()
@@ -128,7 +128,9 @@ def test_a_replica_that_voted_for_another_candidate_follows_the_winner() -> None
 
 
 @pytest.mark.parametrize("compacted", [False, True])
-def test_a_chain_hash_mismatch_at_a_matching_entry_raises_log_broken(compacted: bool) -> None:
+def test_an_append_whose_previous_entry_matches_in_epoch_but_not_in_chain_hash_raises_log_broken(
+    compacted: bool,
+) -> None:
     """Such a mismatch means that memory, a disk or the network has corrupted data."""
     parts, part = following(1)
     if compacted:
@@ -153,7 +155,7 @@ def test_an_election_loser_commits_a_voter_replacement_only_if_the_winner_sent_i
     assert parts.replica.commit == verified
 
 
-def test_a_restarted_follower_logs_the_range_of_missed_entries_once() -> None:
+def test_a_restarted_follower_reports_the_range_of_missed_entries_in_one_event() -> None:
     """The leader's first message determines the range. A new replica has missed nothing."""
     leader = Parts(0).log(1, 1, 1, 1)
     for replayed, events in ((3, ["entries_missed"]), (0, []), (1, []), (5, [])):
@@ -212,12 +214,12 @@ def test_a_follower_behind_on_applying_buffers_new_entries_but_still_answers_the
     assert [each.match for each in follower.apply(1)] == [203, 205]
 
 
-def test_uncommitted_entries_do_not_count_as_a_backlog() -> None:
+def test_a_follower_stores_an_append_at_once_if_all_its_unapplied_entries_are_uncommitted() -> None:
     """They can be applied only after the new leader's no-op is stored."""
     assert [each.match for each in Backlogged(commit=1).send(200, 1)] == [201]
 
 
-def test_a_backlogged_follower_rejects_an_append_with_a_gap_at_once() -> None:
+def test_a_follower_behind_on_applying_rejects_an_append_with_a_gap_at_once() -> None:
     """The leader can then rewind without waiting for a restarted follower's replay."""
     assert Backlogged().send(250, 1) == [m.Appended(2, accepted=False, match=200, round=3)]
 

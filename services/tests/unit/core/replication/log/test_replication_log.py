@@ -26,7 +26,7 @@ def test_entries_are_numbered_from_1_and_hash_chained() -> None:
     assert log.last_position == (1, 2)
 
 
-def test_logs_with_the_same_entries_have_the_same_chain_hash() -> None:
+def test_a_log_built_from_another_logs_entries_has_the_same_last_chain_hash() -> None:
     log = filled(1, 1, 2)
     copy = Log(log.after(0, 10, 10_000))
     assert copy.last_chain == log.last_chain

@@ -53,7 +53,7 @@ def test_unacknowledged_entries_are_resent_after_two_heartbeats() -> None:
         assert appends(parts, 1) == expected
 
 
-def test_a_reconnected_peer_is_sent_its_missing_entries_at_once() -> None:
+def test_a_peers_reconnection_makes_the_leader_send_again_immediately_and_only_once() -> None:
     """Earlier messages may have been lost with the connection."""
     parts, part = replicating(2)
     part.flush()
@@ -78,7 +78,7 @@ def test_a_leader_sends_a_voter_replacement_only_after_persisting_it() -> None:
 
 
 @pytest.mark.parametrize("first_missing", [2, 6])
-def test_a_follower_that_lacks_deleted_entries_is_told_to_fetch_the_state(
+def test_a_follower_that_lacks_compacted_entries_is_told_to_fetch_the_state(
     first_missing: int,
 ) -> None:
     """The leader repeats the message until the follower has the state. It is enough that the
@@ -107,13 +107,13 @@ def test_a_late_rejection_does_not_advance_the_next_index() -> None:
         assert parts.tracker.progress(1).next == 4
 
 
-def test_an_acknowledgement_beyond_the_leaders_log_is_ignored_and_logged() -> None:
+def test_an_acknowledgement_beyond_the_leaders_log_is_ignored_and_reported_in_an_event() -> None:
     parts, part = replicating(1)
     part.on_appended(parts.peer(1), m.Appended(1, accepted=True, match=3, round=0))
     assert (parts.events(), parts.tracker.progress(1).match) == (["match_beyond_log"], 0)
 
 
-def test_repeated_rejections_within_a_timeout_log_only_one_resync_event() -> None:
+def test_a_rejected_append_reports_a_resync_event_only_after_a_timeout_without_rejections() -> None:
     parts, part = replicating(9)
     reports = []
     for now in (0.0, 400.0, 800.0, 1_201.0):

@@ -62,7 +62,8 @@ def test_a_follower_that_only_lags_is_not_halted(settings):
 def test_no_replica_deletes_committed_entries_when_a_disk_rollback_leaves_a_majority_without_them(
     settings, elections, lost, resold
 ):
-    """One side halts, and no replica deletes an entry, whichever side leads."""
+    """One side halts and every replica keeps its last entry, whichever side leads. The exception is
+    an intact log that wins and extends the other: then no replica halts."""
     group = formed(settings)
     group.play(["copy 1", "crash 2", "run 3000"])
     for _ in range(elections):
@@ -92,7 +93,7 @@ def test_a_candidate_halts_if_a_disk_rollback_made_the_other_replicas_lose_its_c
     assert group.halted == {0: CONFLICTING_HISTORY} and group.leader is not None
 
 
-def test_a_leader_does_not_mistake_infrequent_commits_for_a_stall():
+def test_a_leader_that_commits_rarely_keeps_leading_when_a_progress_check_finds_a_new_entry():
     """One progress check sees an acknowledgement, and the next sees a new entry."""
     group = formed()
     leadership = group._processes[0].core.leadership
@@ -104,7 +105,9 @@ def test_a_leader_does_not_mistake_infrequent_commits_for_a_stall():
     assert group.leader == 0
 
 
-def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
+def test_a_leader_steps_down_if_its_heartbeats_reach_its_followers_but_its_entries_do_not(
+    monkeypatch,
+):
     """Confirmed rounds alone do not keep the leader in office."""
     group, send = formed(), Group._send
 

@@ -45,7 +45,7 @@ def test_a_follower_not_needed_for_the_majority_gets_entries_in_batches():
     assert leader.step(1, ms=10) == {1: 1, 2: 1}
 
 
-def test_a_stalled_follower_delays_only_one_commit():
+def test_a_follower_that_overtakes_a_stalled_follower_gets_entries_at_once_not_in_batches():
     """The two followers then swap roles."""
     leader = Leader()
     assert leader.step(1) == {1: 1}
@@ -66,7 +66,7 @@ def test_entries_for_a_voter_are_not_deferred_because_a_learner_acknowledges_fir
 
 
 @pytest.mark.parametrize("waiting", ["read", "round", "transfer", "backlog"])
-def test_entries_are_sent_at_once_during_reads_or_a_leadership_transfer_or_if_many_are_waiting(
+def test_a_spare_follower_gets_entries_at_once_during_reads_a_leadership_transfer_or_a_backlog(
     waiting,
 ):
     leader = Leader()

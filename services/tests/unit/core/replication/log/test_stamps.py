@@ -58,7 +58,7 @@ def test_a_new_leader_continues_from_the_newest_timestamp_if_all_wall_clocks_are
     ("clocks", "expected"),
     [((7, 9, 1), 7), ((1, 7, 9), 7), ((9, 1, 1), 5)],
 )
-def test_cluster_time_is_the_time_that_a_majority_of_clocks_has_reached(
+def test_cluster_time_is_the_later_of_the_newest_timestamp_and_the_time_most_clocks_have_reached(
     clocks: tuple[int, int, int], expected: int
 ) -> None:
     _, time = leader(*clocks, stamp=5)
@@ -136,7 +136,7 @@ class LoneCatalog:
         return decided[0].outcome if decided else None
 
 
-def test_a_wall_clock_jump_neither_expires_stored_order_rejections_nor_shifts_deadlines() -> None:
+def test_a_wall_clock_jump_neither_expires_rejections_nor_changes_which_requests_are_late() -> None:
     catalog = LoneCatalog()
     assert isinstance(catalog.take("refused", "no such item", 60_000), TakeRefused)
     for ahead_ms in (2 * DAY_MS, 0, -2 * DAY_MS):

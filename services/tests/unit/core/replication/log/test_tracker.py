@@ -21,7 +21,7 @@ def test_the_majority_match_index_of_three_voters_is_the_second_highest() -> Non
     assert parts.tracker.reached(attrgetter("match"), own=9) == 5
 
 
-def test_only_a_voter_within_one_batch_of_the_leaders_log_can_take_over() -> None:
+def test_only_a_voter_within_one_batch_of_the_leaders_log_qualifies_as_a_transfer_target() -> None:
     """The voter must also have acknowledged an entry of this leader."""
     parts = Parts(0, batch_entries=3)
     parts.log(1, 1, 1, 1)

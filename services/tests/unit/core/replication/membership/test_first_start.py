@@ -46,7 +46,7 @@ def offer_of(settings: CoreSettings, incarnation: str) -> m.BootstrapOffer:
     return m.BootstrapOffer(True, incarnation, offer.digest, seen)  # noqa: FBT003 - a field
 
 
-def test_a_group_forms_when_all_replicas_are_empty_and_agree() -> None:
+def test_a_group_forms_only_after_every_empty_replica_has_offered_the_same_settings() -> None:
     settings = own_settings()
     part, _ = empty_replica(settings)
     state = part.replica

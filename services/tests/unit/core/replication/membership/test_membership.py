@@ -111,7 +111,7 @@ def test_a_membership_change_is_rejected_until_the_leaders_no_op_commits() -> No
     assert reason(ask(parts, part, 3, voter=True)) == m.NOT_LEADING
 
 
-def test_a_membership_request_that_changes_nothing_appends_no_entry() -> None:
+def test_adding_an_existing_voter_or_removing_a_non_voter_succeeds_without_a_log_entry() -> None:
     """This makes requests safe to retry."""
     parts, part = leading()
     assert index(ask(parts, part, 1, voter=True)) == 0
@@ -181,7 +181,7 @@ def test_a_learner_that_lags_by_one_batch_can_become_a_voter() -> None:
     assert index(ask(parts, part, 3, voter=True)) > 0
 
 
-def test_a_voter_that_was_never_seen_counts_as_dead() -> None:
+def test_a_removal_is_rejected_if_the_new_majority_needs_a_voter_that_was_never_seen() -> None:
     """This process's settings do not list the voter."""
     parts, part = leading()
     parts.replica.voters.rebase(((0, "i0"), (1, "i1"), (4, "i4")))

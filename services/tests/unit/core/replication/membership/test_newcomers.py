@@ -27,7 +27,7 @@ def test_an_unlisted_replica_of_the_same_group_becomes_a_non_voting_peer() -> No
 
 
 @pytest.mark.parametrize(("group", "sender"), [("other", 3), ("", LARGEST_GROUP), ("", -1)])
-def test_a_sender_with_a_wrong_group_or_invalid_id_is_rejected_and_logged_once(
+def test_a_sender_with_a_wrong_group_or_invalid_id_is_always_rejected_but_reported_only_once(
     group: str, sender: int
 ) -> None:
     parts = Parts(0)
@@ -46,7 +46,7 @@ def test_unlisted_replicas_are_rejected_before_the_group_has_formed() -> None:
     assert newcomers.admit(m.Envelope("", 3, "i3", QUESTION)) is None
 
 
-def test_the_number_of_logged_rejections_is_bounded() -> None:
+def test_the_number_of_events_that_report_rejected_senders_is_bounded() -> None:
     """Otherwise anyone who can reach the port could flood the log."""
     parts = Parts(0)
     newcomers = Newcomers(parts.replica, parts.outbox)

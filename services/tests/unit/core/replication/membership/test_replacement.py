@@ -32,7 +32,7 @@ def restarted(size: int, voted_for: fx.VotedFor) -> Core:
     return core
 
 
-def test_a_restarted_follower_in_a_group_of_three_commits_a_voter_replacement_on_its_disk() -> None:
+def test_a_restarted_follower_in_a_group_of_three_commits_a_voter_replacement_by_itself() -> None:
     """A follower that has the entry knows that the leader has it too, even after a restart."""
     core = restarted(3, fx.VotedFor(1, 0))
     assert core.replica.commit == core.replica.applied == 3

@@ -74,7 +74,9 @@ def test_the_voters_match_a_naive_model_through_two_replacements(size: int) -> N
 
 
 @pytest.mark.parametrize("size", [3, 5])
-def test_majorities_before_during_and_after_a_voter_replacement_intersect(size: int) -> None:
+def test_majorities_during_a_voter_replacement_intersect_those_before_and_after_it(
+    size: int,
+) -> None:
     """They intersect in a replica that remembers its votes. Majorities from before and after are
     never in use at the same time: the later ones require that an intermediate majority has
     committed the change."""
@@ -238,7 +240,7 @@ def test_an_unknown_id_or_incarnation_never_counts_as_a_voter() -> None:
     assert json.loads(replacement(1, "a", "b")) == {"replica": 1, "old": "a", "new": "b"}
 
 
-def test_a_pending_replacement_is_distinguished_from_other_membership_changes() -> None:
+def test_replacing_returns_the_index_of_a_pending_replacement_but_0_for_a_pending_removal() -> None:
     added, replaced = entry_of(10, (ADD, 3), {}), replace(20, 0, "c")
     for first, second, index in ((added, replaced, 20), (replace(10, 0, "c"), removed_at(20), 0)):
         voters = Voters(group(3))

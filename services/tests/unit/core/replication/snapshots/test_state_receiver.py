@@ -56,7 +56,7 @@ def test_a_newer_snapshot_replaces_a_partly_received_snapshot() -> None:
     assert fetched == ev.StateFetched(None, snapshot)
 
 
-def test_a_receiver_switches_sources_only_after_a_timeout_of_silence() -> None:
+def test_a_receiver_keeps_its_source_until_the_source_has_been_silent_for_a_timeout() -> None:
     """The receiver retries the current source after two heartbeats."""
     parts, _, part = receiver("a", "b")
     parts.take_sent()
@@ -185,7 +185,7 @@ def test_a_receiver_requests_rows_again_if_leftover_rows_on_its_disk_differ_from
     assert asked(parts) == expected
 
 
-def test_a_receiver_keeps_its_persisted_rows_when_the_source_lags() -> None:
+def test_a_receiver_requests_only_its_unpersisted_rows_again_when_the_source_lags() -> None:
     """Rows that are only in memory are fetched again."""
     parts, part = fetching_with_rows(4)
     page = replace(head(parts, 0, 0, "", total=0), after=4, rows=("5 e", "6 f", "7 g"))

@@ -99,7 +99,7 @@ def test_the_bootstrap_entry_holds_a_small_data_set_but_only_the_digest_of_a_lar
     assert json.loads(first_entry(small).command)["data"] == {}
 
 
-def test_every_replica_starts_and_restarts_with_the_data_set_without_fetching_it() -> None:
+def test_every_replica_starts_with_the_data_set_and_restarts_without_fetching_it() -> None:
     group = formed()
     expected = [*json.loads(WORDS), "b", "c"]
     assert all(group.words(number) == expected for number in range(3))
@@ -143,7 +143,7 @@ def test_an_empty_replica_listed_in_the_bootstrap_entry_joins_as_a_voter() -> No
     assert group.words(1) == json.loads(WORDS)
 
 
-def test_an_empty_replica_gets_the_newest_snapshot() -> None:
+def test_an_erased_replica_catches_up_and_becomes_a_voter_after_the_group_took_snapshots() -> None:
     """No voter keeps the group's original data set."""
     group = formed(snapshot_entries=4, keep_entries=1)
     group._settings["data"] = ""
@@ -166,7 +166,7 @@ def test_a_state_transfer_retries_lost_requests_and_parts() -> None:
     assert group.words(2) == group.words(0)
 
 
-def test_a_state_transfer_resumes_after_the_last_stored_row_on_restart() -> None:
+def test_a_restarted_receiver_resumes_a_state_transfer_after_its_last_stored_row() -> None:
     """The test crashes the receiver at every page. The receiver joins no group until its state is
     complete."""
     found = set()
@@ -200,7 +200,7 @@ def test_a_state_transfer_replaces_leftover_rows_of_another_group(count: int) ->
     assert group.words(2) == group.words(0)
 
 
-def test_a_state_transfer_switches_to_another_source_when_its_source_crashes() -> None:
+def test_a_state_transfer_completes_even_if_its_source_crashes_and_restarts() -> None:
     group = formed()
     group._settings["data"] = ""
     lines = group.play(["crash 2", "erase 2", "start 2", "run 7"])
@@ -236,7 +236,7 @@ def test_a_state_transfer_completes_while_the_source_applies_new_entries() -> No
     assert all(" voter " in line for line in group.status())
 
 
-def test_a_returning_replica_fetches_only_the_rows_that_it_lacks() -> None:
+def test_a_returning_replica_skips_rows_that_it_has_and_does_not_restart_the_transfer() -> None:
     """This also holds after lost messages. If each pause restarted the transfer, a large state
     would never arrive."""
     group = formed(snapshot_entries=4, keep_entries=1)
@@ -249,7 +249,7 @@ def test_a_returning_replica_fetches_only_the_rows_that_it_lacks() -> None:
     assert group.parts.count(group.parts[0]) == 1
 
 
-def test_no_entries_are_applied_during_a_state_transfer_unless_the_source_falls_silent() -> None:
+def test_a_receiver_applies_no_entries_during_a_transfer_unless_the_source_falls_silent() -> None:
     """A replica that was paused has old entries, which would take longer to apply than the whole
     state takes to fetch."""
     parts = Parts(0)
@@ -263,7 +263,7 @@ def test_no_entries_are_applied_during_a_state_transfer_unless_the_source_falls_
     assert len(list(applier.apply_committed())) == 2
 
 
-def test_rows_applied_while_the_source_is_silent_are_persisted() -> None:
+def test_a_receiver_that_applies_entries_while_its_source_is_down_still_catches_up() -> None:
     """The source restarts without knowing the commit index, so it has fewer rows than the receiver
     has applied in the meantime. The state that it sends later counts those rows."""
     group = WordGroup(3, snapshot_entries=8, keep_entries=1, batch_rows=1_000)
@@ -318,7 +318,7 @@ def test_a_follower_fetching_state_from_a_slow_former_leader_catches_up_from_the
     assert group.words(2) == group.words(0)
 
 
-def test_a_duplicated_state_part_triggers_only_one_further_request() -> None:
+def test_a_source_sends_each_state_part_once_even_if_the_network_duplicates_every_part() -> None:
     """Each request brings one part, so two requests would duplicate all further parts."""
     group = formed(snapshot_entries=4, keep_entries=1)
     group.twice = (m.StatePart,)
