@@ -20,7 +20,7 @@ from typing import Any
 
 from emporium.compat.aliases import MODULES, PACKAGES, SPLIT
 from emporium.compat.members import alias_keywords, alias_members, registering, with_default_edition
-from emporium.compat.packages import MovedPackage
+from emporium.compat.packages import MovedPackage, search_path
 from emporium.compat.renames import BUILDERS, KEYWORDS, MEMBERS, NAMES
 from emporium.compat.roots import current_path, is_released, locate
 
@@ -57,6 +57,8 @@ class AliasFinder:
         loader = (_MovedPackageLoader if is_package else _AliasLoader)(found, others)
         spec = ModuleSpec(name, loader, origin=found.origin, is_package=is_package)
         spec.has_location = True
+        if directories := found.submodule_search_locations:
+            spec.submodule_search_locations = search_path(path, directories[0])
         return spec
 
 

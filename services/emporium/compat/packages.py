@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import importlib
+import os
+import sys
+from collections.abc import Iterator
 from types import ModuleType
 from typing import Any
 
 from emporium.compat.aliases import MODULES, SPLIT
-from emporium.compat.roots import is_released
+from emporium.compat.released_modules import RELEASED
+from emporium.compat.roots import current_path, is_released, locate
 
 
 class MovedPackage(ModuleType):
@@ -46,6 +50,34 @@ class MovedPackage(ModuleType):
 
     def __dir__(self) -> list[str]:
         return [*vars(self), *(each for each in vars(self.__wrapped__) if _is_shared(self, each))]
+
+
+def search_path(package: str, directory: str) -> list[str]:
+    """The `__path__` of the old path `package`, whose files are now in `directory`.
+
+    Python's finder would load that directory's modules a second time, under the old prefix. The
+    entry is therefore another spelling of the directory, with a finder of its own.
+    """
+    if package not in RELEASED:
+        return []
+    entry = os.sep.join((directory, os.curdir))  # noqa: PTH118  # pathlib would drop the dot
+    sys.path_importer_cache[entry] = _ReleasedModules(package)
+    return [entry]
+
+
+class _ReleasedModules:
+    """A path entry finder that only lists an old package for `pkgutil`. `AliasFinder` imports."""
+
+    def __init__(self, package: str) -> None:
+        self._package = package
+
+    def find_spec(self, _name: str, _target: ModuleType | None = None) -> None:
+        return None
+
+    def iter_modules(self, prefix: str = "") -> Iterator[tuple[str, bool]]:
+        for name in RELEASED[self._package].split():
+            if found := locate(current_path(f"{self._package}.{name}")):
+                yield prefix + name, found.submodule_search_locations is not None
 
 
 # These are not methods, because a submodule such as `node._shares` would hide a method.

@@ -4,6 +4,7 @@ import importlib
 import importlib.util
 import pkgutil
 from importlib import resources
+from pathlib import Path
 from unittest import mock
 
 import pytest
@@ -61,6 +62,16 @@ def test_an_old_package_has_the_current_data_files():
     assert (resources.files("emporium.editions.bookstore") / "openapi.yaml").is_file()
     assert (resources.files("emporium.frontend.ui") / "page/index.html").is_file()
     assert b"<html" in pkgutil.get_data("emporium.frontend.ui", "page/index.html")
+
+
+def test_an_old_package_lists_its_released_modules():
+    old = released("emporium.editions")
+    found = {each.name: each.ispkg for each in pkgutil.iter_modules(old.__path__)}
+    assert found["bookstore"]
+    assert "design_names" not in found
+    assert Path(old.__path__[0], "bookstore", "openapi.yaml").is_file()
+    for each in pkgutil.walk_packages(old.__path__, "emporium.editions."):
+        released(each.name)
 
 
 @pytest.mark.parametrize(
