@@ -13,6 +13,7 @@ from emporium._cli.selection.connection import frontends_of, remote_urls
 from emporium._cli.selection.options import ONE_URL, add_routes
 from emporium._cli.shared.console import Console
 from emporium._cli.shared.options import Commands, folder_of
+from emporium._cli.shared.other_release import warn_if_up_runs_another_release
 from emporium._cli.status import health as status_health
 from emporium._cli.status import remote, table
 from emporium._core.ops.deprecated_names import with_aliases
@@ -52,6 +53,7 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
         else:
             table.show(console, reports)
             status_health.show(console, health)
+            warn_if_up_runs_another_release(arguments)
         if not arguments.watch:
             return 1 if health.failed else 0
         time.sleep(REFRESH_S)

@@ -41,6 +41,7 @@ def statuses(monkeypatch):
         state=lambda name: "up" if name in found else "dead",
         keys=lambda: dict.fromkeys(NAMES, SimpleNamespace(pid=1)),
         exit_message=lambda *_: "",
+        restarts_with_other_code=lambda: False,
     )
     monkeypatch.setattr(Launcher, "running", lambda _: launcher)
     monkeypatch.setattr(table, "status_of", lambda each: json.loads(json.dumps(found[each.name])))
@@ -81,6 +82,14 @@ def test_the_store_sells_while_one_frontend_does(statuses, run):
     assert (code, health.selling) == (0, True)
     (found,) = health.problems
     assert (found["kind"], found["processes"]) == ("not_selling", ["frontend-1"])
+
+
+@pytest.mark.parametrize("other", [False, True])
+@pytest.mark.usefixtures("statuses")
+def test_the_status_warns_if_up_restarts_processes_with_another_release(other, capsys, tmp_path):
+    Launcher.running(tmp_path).restarts_with_other_code = lambda: other
+    assert cli.main(["status", "--data", str(tmp_path)]) == 0
+    assert ("`emporium up`" in capsys.readouterr().err) == other
 
 
 @pytest.mark.parametrize("reasons", [("cut off", "cut off"), ("cut off", "isolated")])

@@ -120,6 +120,7 @@ class Store:
             state=lambda name: "up" if self.statuses[name] else "dead",
             keys=lambda: dict.fromkeys(self.statuses, SimpleNamespace(pid=1)),
             exit_message=lambda *_: "",
+            restarts_with_other_code=lambda: False,
         )
 
     def status(self, *options):
