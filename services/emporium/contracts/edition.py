@@ -79,9 +79,10 @@ class Edition(Protocol):
     orders_table: Table = Table("orders.csv", ("order_no", "name", "quantity", "price"))
     """The CSV files that each replica writes next to its activity log, for people to compare."""
 
-    def routes(self, role: str, dependencies: Any) -> Blueprint | None:
+    def routes(self, role: str, dependencies: Any) -> Blueprint | None:  # noqa: ARG002
         """The edition's routes for a process of `role`, or None. Depending on the role,
         `dependencies` is FrontendDependencies, CacheDependencies or ReplicaDependencies."""
+        return None
 
     def openapi(self) -> str:
         """The `paths` of the frontend's routes and their `components`, as YAML. A response
