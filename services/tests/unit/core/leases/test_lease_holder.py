@@ -92,7 +92,7 @@ def test_an_up_to_date_cache_entry_survives_a_late_invalidation() -> None:
     assert holder.get("item:1", 3) == "new"
 
 
-def test_a_holder_applies_and_acknowledges_an_invalidation_that_precedes_its_lease_grant() -> None:
+def test_an_invalidation_before_the_lease_grant_is_acknowledged_and_blocks_a_stale_put() -> None:
     """The grant may still be in transit."""
     holder = new_holder()
     offer(holder, 0)

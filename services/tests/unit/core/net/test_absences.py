@@ -155,7 +155,9 @@ def test_the_warning_about_an_unresolved_peer_is_delayed_if_another_peers_name_r
     assert len(warnings()) == len({*causes} - {None})
 
 
-def test_an_unresolved_name_is_reported_only_after_ten_seconds(resolver, monkeypatch):
+def test_an_unknown_name_is_reported_after_ten_seconds_and_a_slow_lookup_as_a_dns_outage(
+    resolver, monkeypatch
+):
     """A lookup that fails only after a long wait counts as a DNS outage."""
     monkeypatch.setattr(absences, "SYSTEM", clock := ManualClock())
     attempts = absences.Attempts((HOST, 1))

@@ -153,7 +153,7 @@ def test_a_retry_queued_behind_a_timed_out_request_reports_unknown_instead_of_ov
 
 
 @only_purchases
-def test_a_retry_is_not_marked_as_repeated_if_the_first_request_timed_out_while_it_waited() -> None:
+def test_a_waiting_retry_is_not_marked_as_repeated_if_the_first_request_times_out() -> None:
     """No other response has reported the order."""
     replica, sale = registered(), sales_of(1, START + 5)[0]
     replica.ask(purchase(), "first", 100)
