@@ -165,7 +165,7 @@ def test_other_test_runs_import_neither_server_nor_client(tmp_path):
 import sys
 def test():
     ours = {name for name in sys.modules if name.startswith("emporium.") and ".compat" not in name}
-    assert ours == {"emporium._tools.testing", "emporium._tools.testing.plugin"}
+    assert ours == {"emporium._tools", "emporium._tools.testing", "emporium._tools.testing.plugin"}
     assert not {"requests", "msgspec", "flask", "psutil"} & sys.modules.keys()
 """
     assert_passes(start_pytest(tmp_path, code))
