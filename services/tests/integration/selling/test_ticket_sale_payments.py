@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import time
 from contextlib import contextmanager
 from unittest import mock
 
@@ -226,6 +227,8 @@ def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, re
     assert shop.staff("reconcile") == 0
     assert [tickets(store, name)["seat"] for name in "abcd"] == [1, 2, 2, 2]
 
+    # A session of 0.4.0 has its order's time only to the second.
+    eventually(lambda: time.time() > old[-1]["created"] + 1, "the next second")
     with TemporaryStore() as second:
         shop.deploy(FRONTENDS=second.url, SELL_TOKEN=second.sell_token)
         assert shop.staff("reconcile") == 0
