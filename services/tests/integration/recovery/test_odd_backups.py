@@ -105,7 +105,7 @@ def test_a_wrong_file_has_a_plain_error(run, tmp_path: Path, store: StoreFolder)
         "newer": {"version": 99},
         "older": {"version": 2},
         "null": {"replicas": None},
-        "edition": {"edition": "garden"},
+        "edition": {"edition": "no_such_edition"},
         "no-edition": {"edition": 5},
         "true": {"replicas": {"catalog": True, "order": 3}},
         "infinite": {"replicas": {"catalog": 1e400, "order": 3}},
