@@ -8,11 +8,12 @@ import sys
 
 from emporium._cli.selection import advice
 from emporium._cli.selection.connection import frontends_of
-from emporium._cli.selection.options import ONE_URL, add_routes
+from emporium._cli.selection.options import ONE_URL, add_routes, is_remote
 from emporium._cli.shared.console import Console
-from emporium._cli.shared.options import Commands, add_json
+from emporium._cli.shared.options import Commands, add_json, folder_of
 from emporium._cli.shared.other_release import warn_if_up_runs_another_release
 from emporium._tools.admin import upgrade
+from emporium._tools.local.launcher import Launcher
 
 
 def register(commands: Commands) -> None:
@@ -40,7 +41,8 @@ def register(commands: Commands) -> None:
 def run(arguments: argparse.Namespace, console: Console) -> int:
     """Print the store's feature level. For `finalize`, raise the level first."""
     frontends = frontends_of(arguments)
-    warn_if_up_runs_another_release(arguments)
+    if not is_remote(arguments):
+        warn_if_up_runs_another_release(Launcher.running(folder_of(arguments)))
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)
         command = advice.complete("`emporium edit-item ROOM --capacity N`")

@@ -10,7 +10,7 @@ from dataclasses import asdict
 
 from emporium._cli.selection import advice
 from emporium._cli.selection.connection import frontends_of, remote_urls
-from emporium._cli.selection.options import ONE_URL, add_routes
+from emporium._cli.selection.options import ONE_URL, add_routes, is_remote
 from emporium._cli.shared.console import Console
 from emporium._cli.shared.options import Commands, folder_of
 from emporium._cli.shared.other_release import warn_if_up_runs_another_release
@@ -21,6 +21,8 @@ from emporium._tools.local.errors import LocalError
 from emporium._tools.local.launcher import Launcher
 
 REFRESH_S = 1.0
+_Status = tuple[str, list[table.ProcessReport], status_health.StoreHealth]
+"""The store's URL or directory, its processes and its health."""
 
 
 def register(commands: Commands) -> None:
@@ -38,7 +40,8 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
     """Print the processes and the store's health: once, or every second with `--watch`. The exit
     code is 1 if the store cannot sell, or a problem needs an operator."""
     while True:
-        store, reports, health = _read_status(arguments)
+        launcher = None if is_remote(arguments) else Launcher.running(folder_of(arguments))
+        store, reports, health = _read_local(launcher) if launcher else _read_remote(arguments)
         if arguments.watch and not arguments.json:
             console.clear()
             console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
@@ -53,20 +56,20 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
         else:
             table.show(console, reports)
             status_health.show(console, health)
-            warn_if_up_runs_another_release(arguments)
+            if launcher:
+                warn_if_up_runs_another_release(launcher)
         if not arguments.watch:
             return 1 if health.failed else 0
         time.sleep(REFRESH_S)
 
 
-def _read_status(
-    arguments: argparse.Namespace,
-) -> tuple[str, list[table.ProcessReport], status_health.StoreHealth]:
-    """The store's URL or directory, its processes and its health."""
-    if not (urls := remote_urls(arguments)):
-        launcher = Launcher.running(folder_of(arguments))
-        folder, reports = launcher.folder, table.read_reports(launcher)
-        return str(folder.root), reports, status_health.assess(reports, folder.command)
+def _read_local(launcher: Launcher) -> _Status:
+    folder, reports = launcher.folder, table.read_reports(launcher)
+    return str(folder.root), reports, status_health.assess(reports, folder.command)
+
+
+def _read_remote(arguments: argparse.Namespace) -> _Status:
+    urls = remote_urls(arguments)
     while True:
         try:
             reports = remote.read_reports(urls[0], lambda: frontends_of(arguments))
