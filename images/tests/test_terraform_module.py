@@ -96,7 +96,7 @@ def test_only_image_inputs_change_the_plan(root, tf):
     (root / "bin" / "docker").unlink()
     tf("apply", "-auto-approve", PUSHED=pushed)
     (root / "services/emporium/__pycache__").mkdir()
-    for name in ("__pycache__/a.pyc", "order/.DS_Store", "../../README.md"):
+    for name in ("__pycache__/a.pyc", "_roles/order/.DS_Store", "../../README.md"):
         (root / "services/emporium" / name).touch()
     tf("plan", "-detailed-exitcode", PUSHED=pushed)
 
