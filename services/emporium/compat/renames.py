@@ -8,6 +8,13 @@ from __future__ import annotations
 
 from typing import Final
 
+# Names that several public modules imported from a private module.
+_ITEM: Final = {"LATER_ITEM_ATTRIBUTES": "EXTENDED_ITEM_ATTRIBUTES"}
+_SHOWN_ITEM: Final = {"LATER_SHOWN_ITEM_ATTRIBUTES": "EXTENDED_SHOWN_ITEM_ATTRIBUTES"}
+_ORDER: Final = {"LATER_ORDER_ATTRIBUTES": "EXTENDED_ORDER_ATTRIBUTES"}
+_CART: Final = {"LATER_CART_ATTRIBUTES": "EXTENDED_CART_ATTRIBUTES"}
+_WITH_LATER: Final = {"with_later": "with_extended"}
+
 # Renamed functions, classes and constants: module -> {old name: current name}.
 NAMES: Final[dict[str, dict[str, str]]] = {
     "_tools.admin.recovery.force_new": {"Plan": "ForceNewPlan"},
@@ -97,7 +104,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "items_as_data": "_roles.catalog.state_machine:data_set",
     },
     "_roles.frontend.api.bodies.fields": {
-        "SIDES": "_core.contracts.messages.catalog_requests:SIDES"
+        "SIDES": "_core.contracts.messages.catalog_requests:SIDES",
+        **_CART,
     },
     "_roles.frontend.api.routes.response_cache": {
         "HIT": "_roles.frontend.api.bodies.response_headers:HIT",
@@ -135,6 +143,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "problem": "_core.http.web.application:problem",
     },
     "compat.threaded_worker": {"LINGER_MS": "DRAIN_MS"},
+    "_lab.bench.baselines.rivals": {"POLL_S": "_tools.local.readiness:POLL_S"},
     "_lab.bench.course.cost_by_tier": {
         "Tell": "_lab.bench.load.throughput:Progress",
         "Life": "CopyLifetime",
@@ -156,6 +165,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "ANSWER_S": "TASK_S",
         "Side": "SystemUnderTest",
         "Watch": "BackgroundBuyers",
+        "POLL_S": "_tools.local.readiness:POLL_S",
+        "shielded": "_tools.local.interrupts:shielded",
     },
     "_lab.bench.load.throughput": {"Tell": "Progress"},
     "_lab.checkers.linearizability": {
@@ -274,6 +285,20 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "_core.storage.high_water_mark": {"Mark": "HighWaterMark"},
     "_core.storage.journal_rows": {"State": "JournalState"},
+    "_cli.commands.shop.checkout": _CART,
+    "_cli.commands.shop.events": _SHOWN_ITEM,
+    "_cli.commands.shop.import_items": _ITEM,
+    "_core.ledger.order_book": _WITH_LATER,
+    "_lab.checkers.shop_model": _WITH_LATER,
+    "_roles.catalog.orders.ordering": _WITH_LATER,
+    "_roles.editions.item_files.formats.sheet": _ITEM,
+    "_roles.frontend.api.bodies.responses": _ORDER | _SHOWN_ITEM,
+    "_roles.frontend.api.bodies.write_requests": _CART,
+    "_roles.frontend.events.pages": _ORDER | _SHOWN_ITEM,
+    "_tools.admin.importing.import_plan": _ITEM,
+    "_tools.admin.inspect.order_history": _ORDER | _WITH_LATER,
+    "client.catalog": _SHOWN_ITEM,
+    "client.orders": _ORDER,
 }
 
 # Methods and attributes, by class. A member that has become a function of the instance is written
@@ -284,6 +309,7 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
         "ReplicaLog": {"extent": "last_position"},
         "ReplayedState": {"books": "inventory", "length": "sales.length", "ledger": "sales.chain"},
     },
+    "_roles.catalog.idempotency.overflow": {"Overflow": {"table_with_room": "table_with_space"}},
     "_roles.catalog.state_machine": {"CatalogState": {"settled": "outcomes", "books": "inventory"}},
     "_cli.status.table": {
         "ProcessReport": {"reigning": "leading", "name": "compat.commands:process_name"}
@@ -347,6 +373,7 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
         "Context": {"primary": "leader", "released": "visible_index", "note": "report"},
         "Node": {"reigning": "leading", "note": "report"},
     },
+    "_core.node.shares": {"Shares": {"in_turn": "run_large_write"}},
     "_core.ops.lifecycle": {"Lifecycle": {"leaving": "shutting_down"}},
     "_roles.order.catalog_watch": {"CatalogWatch": {"hear": "observe"}},
     "_roles.order.sequencer": {"SaleSequencer": {"offer": "add"}},

@@ -4,6 +4,7 @@ import importlib
 import pickle
 import re
 from dataclasses import replace
+from pkgutil import resolve_name
 from types import SimpleNamespace
 
 import pytest
@@ -24,6 +25,21 @@ def test_renamed_names_resolve():
     for module, renames in NAMES.items():
         for name in renames:
             getattr(importlib.import_module(f"emporium.{module}"), name)
+
+
+@pytest.mark.parametrize(
+    ("released", "current"),
+    [
+        ("client.orders:LATER_ORDER_ATTRIBUTES", "client.orders:EXTENDED_ORDER_ATTRIBUTES"),
+        ("cli.checkout:LATER_CART_ATTRIBUTES", "cli.checkout:EXTENDED_CART_ATTRIBUTES"),
+        ("ledger.order_book:with_later", "_core.contracts.rules.extended:with_extended"),
+        ("lab.bench.systems_under_test:shielded", "_tools.local.interrupts:shielded"),
+        ("order.service:Shares.in_turn", "_core.node.shares:Shares.run_large_write"),
+    ],
+)
+def test_a_name_that_a_public_module_imported_still_resolves(released, current):
+    """The snapshot of the surface omits these, because another module defines them."""
+    assert resolve_name(f"emporium.{released}") is resolve_name(f"emporium.{current}")
 
 
 def test_renamed_fields_work_as_attributes_and_keywords():
