@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -110,11 +111,11 @@ class Frontends:
         for name, response in self.responses_to(method, path, problems):
             if response.body.get("supported_feature_level", 0) >= levels.NEWEST:
                 return response.body
-            if responses.problem_of(response) == "upgrade-blocked":
+            if _is_from_older_release(response):
+                problems.append(f"{name} is running an older release")
+            elif responses.problem_of(response) == "upgrade-blocked":
                 problems = [responses.detail_of(response)]
                 break
-            if responses.problem_of(response) == "not-found" or "feature_level" in response.body:
-                problems.append(f"{name} is running an older release")
             else:
                 raise LocalError(f"{name}: {responses.describe(response)}", "check --url")
         raise NotReadyError(
@@ -127,6 +128,15 @@ class Frontends:
             return Client([url], token=self.token, direct=True)
         except ValueError as error:
             raise CommandLineError(str(error)) from None
+
+
+def _is_from_older_release(response: HttpAnswer) -> bool:
+    """Judge a response that does not report the newest level as supported. An older frontend's list
+    of blockers is useless: a finalized store rejects it, so it sees every replica as down."""
+    if responses.problem_of(response) == "upgrade-blocked":
+        level = re.match(r"cannot enable feature level (\d+)", responses.detail_of(response))
+        return level is not None and int(level[1]) < levels.NEWEST
+    return responses.problem_of(response) == "not-found" or "feature_level" in response.body
 
 
 def _needs_raising(status: Mapping[str, Any], level: int) -> bool:

@@ -20,7 +20,7 @@ BLOCKED = problem(409, "upgrade-blocked", "unreachable: catalog-1")
 COUNTING = [problem(503, "timed-out", f"{percent}%; retry") for percent in range(99)]
 
 
-def finalize(monkeypatch, responses):
+def finalize(monkeypatch, responses, frontends=1):
     """The lines of progress, if each response takes 4 s."""
     responses, passed, shown = iter(responses), [], []
     clock = SimpleNamespace(monotonic=lambda: sum(passed), sleep=passed.append)
@@ -28,7 +28,8 @@ def finalize(monkeypatch, responses):
     monkeypatch.setattr(
         upgrade.Client, "attempt", lambda *_: clock.sleep(4) or (next(responses), "")
     )
-    upgrade.Frontends({"frontend-0": "http://127.0.0.1:1"}, "").finalize(0, shown.append)
+    urls = {f"frontend-{number}": "http://127.0.0.1:1" for number in range(frontends)}
+    upgrade.Frontends(urls, "").finalize(0, shown.append)
     return shown
 
 
@@ -47,3 +48,19 @@ def test_it_gives_up_without_progress(monkeypatch, responses):
     """At once, unless the work has begun."""
     with pytest.raises(upgrade.NotReadyError):
         finalize(monkeypatch, responses)
+
+
+def blocked_at(level):
+    return problem(409, "upgrade-blocked", f"cannot enable feature level {level}; down: order-1")
+
+
+@pytest.mark.parametrize(("level", "named"), [(NEWEST - 1, "frontend-0"), (NEWEST, "order-1")])
+def test_only_a_current_frontend_is_believed_about_the_blockers(monkeypatch, level, named):
+    """A finalized store rejects an older frontend, which then sees every replica as down."""
+    with pytest.raises(upgrade.NotReadyError) as raised:
+        finalize(monkeypatch, [blocked_at(level)])
+    assert [name for name in ("frontend-0", "order-1") if name in str(raised.value)] == [named]
+
+
+def test_an_older_frontend_that_is_blocked_is_skipped(monkeypatch):
+    assert finalize(monkeypatch, [blocked_at(NEWEST - 1), DONE], frontends=2) == []
