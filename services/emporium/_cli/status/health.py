@@ -73,6 +73,25 @@ def assess(
     return StoreHealth(selling=None, reason=reason, problems=problems)
 
 
+def with_restart_advice(
+    health: StoreHealth, reports: list[ProcessReport], command: Callable[[str], str]
+) -> StoreHealth:
+    """Advise restarting the frontends that cannot reach a running leader. This is for a store whose
+    `emporium up` runs another release: a finalized store rejects the frontends that it starts."""
+    cut_off = [each for each in reports if each.role == "frontend" and each.serving is False]
+    if not cut_off or {each.role for each in reports if each.leading} != set(GROUPS):
+        return health
+    restart = command(" ".join(["restart", *(f"frontend-{each.id}" for each in cut_off)]))
+    first = f"`emporium up` may have restarted a frontend with another release. Run {restart}."
+    problems = tuple(
+        replace(each, remedy=f"{first} If that does not help: {each.remedy}")
+        if each.kind in ("cannot_sell", NOT_SELLING)
+        else each
+        for each in health.problems
+    )
+    return replace(health, problems=problems)
+
+
 def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
     """Find groups that stopped because they cannot apply a log entry. This uses the exit messages
     of their processes, because a group may stop before any frontend learns the cause."""

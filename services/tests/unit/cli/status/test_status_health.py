@@ -92,6 +92,23 @@ def test_the_status_warns_if_up_restarts_processes_with_another_release(other, c
     assert ("`emporium up`" in capsys.readouterr().err) == other
 
 
+@pytest.mark.parametrize("names", [["frontend-1"], ["frontend-0", "frontend-1"]])
+@pytest.mark.parametrize(
+    ("other", "leading", "advised"),
+    [(True, True, True), (False, True, False), (True, False, False)],
+)
+def test_a_frontend_that_an_old_up_may_have_restarted_gets_a_restart_as_its_remedy(
+    statuses, run, names, other, leading, advised
+):
+    """The restart cannot help while a group has no leader."""
+    Launcher.running("store").restarts_with_other_code = lambda: other
+    statuses["order-0"]["leading"] = leading
+    statuses.update(dict.fromkeys(names, frontend("no known leader") | {"serving": False}))
+    _, health = run()
+    command = f"`emporium restart {' '.join(names)}`"
+    assert any(command in each["remedy"] for each in health.problems) == advised
+
+
 @pytest.mark.parametrize("reasons", [("cut off", "cut off"), ("cut off", "isolated")])
 def test_the_status_fails_if_no_frontend_sells(statuses, run, reasons):
     """All processes are up. Each reason is given once."""
