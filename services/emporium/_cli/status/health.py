@@ -16,6 +16,7 @@ from emporium._core.contracts.health.store_health import FrontendHealth, HealthP
 from emporium._core.contracts.health.verdict import diagnose
 from emporium._core.contracts.messages.bugs import CANNOT_APPLY
 from emporium._core.contracts.roles import GROUPS
+from emporium._core.replication.feature_levels import levels
 
 NOT_SELLING: Final = "not_selling"
 """The kind of problem for a frontend that cannot sell while another frontend can."""
@@ -76,10 +77,13 @@ def assess(
 def with_restart_advice(
     health: StoreHealth, reports: list[ProcessReport], command: Callable[[str], str]
 ) -> StoreHealth:
-    """Advise restarting the frontends that cannot reach a running leader. This is for a store whose
-    `emporium up` runs another release: a finalized store rejects the frontends that it starts."""
+    """Advise restarting the frontends that cannot reach a leader, unless the replicas show another
+    cause. This is for a store whose `emporium up` runs another release: once it is finalized, it
+    rejects the frontends that `up` starts."""
     cut_off = [each for each in reports if each.role == "frontend" and each.serving is False]
-    if not cut_off or {each.role for each in reports if each.leading} != set(GROUPS):
+    replicas = [each for each in reports if each.role in GROUPS]
+    finalized = any(each.feature_level == levels.NEWEST for each in replicas)
+    if not cut_off or not finalized or assess(replicas, command).selling is False:
         return health
     restart = command(" ".join(["restart", *(f"frontend-{each.id}" for each in cut_off)]))
     first = f"`emporium up` may have restarted a frontend with another release. Run {restart}."

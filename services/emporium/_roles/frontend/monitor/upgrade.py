@@ -136,4 +136,5 @@ def _require_none(blockers: LevelChecked) -> None:
     reasons = {"running an older release": blockers.outdated, "unreachable": blockers.unreachable}
     found = [f"{reason}: {', '.join(names)}" for reason, names in reasons.items() if names]
     if found:
+        # A later release's `upgrade` command recognizes an older frontend by this first clause.
         raise UpgradeBlocked("; ".join([f"cannot enable feature level {levels.NEWEST}", *found]))

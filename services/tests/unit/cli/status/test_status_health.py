@@ -7,6 +7,7 @@ import pytest
 
 from emporium._cli import main as cli
 from emporium._cli.status import table
+from emporium._core.replication.feature_levels.levels import NEWEST
 from emporium._tools.local.launcher import Launcher
 
 NAMES = ("frontend-0", "frontend-1", "catalog-0", "catalog-1", "order-0", "order-1")
@@ -94,19 +95,31 @@ def test_the_status_warns_if_up_restarts_processes_with_another_release(other, c
 
 @pytest.mark.parametrize("names", [["frontend-1"], ["frontend-0", "frontend-1"]])
 @pytest.mark.parametrize(
-    ("other", "leading", "advised"),
-    [(True, True, True), (False, True, False), (True, False, False)],
+    ("fields", "advised"),
+    [
+        ({}, True),
+        ({"feature_level": NEWEST - 1}, False),
+        ({"leading": False}, False),
+        ({"can_commit": False}, False),
+        ({"ledger_mismatch": True}, False),
+    ],
+    ids=["finalized", "not finalized", "no leader", "cannot commit", "ledger mismatch"],
 )
-def test_a_frontend_that_an_old_up_may_have_restarted_gets_a_restart_as_its_remedy(
-    statuses, run, names, other, leading, advised
+def test_a_restart_is_advised_for_frontends_that_an_old_up_may_have_started(
+    statuses, run, names, fields, advised
 ):
-    """The restart cannot help while a group has no leader."""
-    Launcher.running("store").restarts_with_other_code = lambda: other
-    statuses["order-0"]["leading"] = leading
-    statuses.update(dict.fromkeys(names, frontend("no known leader") | {"serving": False}))
-    _, health = run()
-    command = f"`emporium restart {' '.join(names)}`"
-    assert any(command in each["remedy"] for each in health.problems) == advised
+    """The advice precedes one usual remedy, and only if the replicas show no other cause."""
+    for name in ("catalog-0", "order-0"):
+        statuses[name] |= {"feature_level": NEWEST} | fields
+    del statuses["order-1"]
+    statuses.update({name: frontend("no known leader") | {"serving": False} for name in names})
+    usual = run()[1].problems
+    Launcher.running("store").restarts_with_other_code = lambda: True
+    changed = [pair for pair in zip(usual, run()[1].problems, strict=True) if pair[0] != pair[1]]
+    assert len(changed) == advised
+    for before, after in changed:
+        assert f"`emporium restart {' '.join(names)}`" in after["remedy"]
+        assert after["remedy"].endswith(before["remedy"])
 
 
 @pytest.mark.parametrize("reasons", [("cut off", "cut off"), ("cut off", "isolated")])
