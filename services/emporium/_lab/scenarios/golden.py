@@ -36,7 +36,7 @@ READ_TWICE = (1, 2)
 """Scenarios that read every item twice."""
 SECTIONS = (CLIENT, CATALOG_EACH, CATALOG_RETURNED, CATALOG_ALL, ORDER_ALL)
 """The sections that are always compared. `CACHE` is compared only if the golden file has it."""
-_LISTINGS = ("query_by_topic,", "search,", "put_search_cache,")
+LISTINGS = ("query_by_topic,", "search,", "put_search_cache,")
 """The lines of a request for all items. No scenario sends one, but an open web UI does."""
 _BASE = re.compile(r"http://[^/ ]+")
 _CLIENT = re.compile(r"^Client\d+: ")
@@ -107,7 +107,7 @@ def written(context: ScenarioContext, marks: Marks, *, racing: bool) -> dict[str
     sections: dict[str, list[str]] = {name: [] for name in (CACHE, CATALOG_ALL, ORDER_ALL)}
     for name, length in marks.lengths.items():
         lines = log_marks.without(context.cluster.logs(name)[length:])
-        lines = [line for line in lines if line not in _LISTINGS]
+        lines = [line for line in lines if line not in LISTINGS]
         role = name.rsplit("-", 1)[0]
         if role == "catalog":
             sections[name] = [line for line in lines if line.startswith("update,")]

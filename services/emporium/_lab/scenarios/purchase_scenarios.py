@@ -181,45 +181,57 @@ def check_even_load(context: ScenarioContext) -> None:
     Each read searches for a unique topic, so it misses the cache. All reads go through one
     frontend, because each frontend has its own round robin. The reads are repeated if a replica
     joins or leaves meanwhile, according to either the replicas' status or that frontend's view.
+    Uneven reads are also repeated if an open web UI's listings took turns in the round robin.
     """
     store = context.store(logged=False, recorded=False)
     replicas = context.replicas("catalog")
     word = ""
+    counts: dict[str, int] = {}
+
+    def listings() -> int:
+        logs = (context.cluster.logs(replica.name) for replica in replicas)
+        return sum(line in golden.LISTINGS for lines in logs for line in lines)
+
+    def logged() -> bool:
+        line = f"query_by_topic,even-{word}-"
+        for replica in replicas:
+            counts[replica.name] = sum(line in each for each in context.cluster.logs(replica.name))
+        return sum(counts.values()) >= EVEN_READS
+
+    def count_reads() -> None:
+        counts.clear()
+        with contextlib.suppress(DeadlinePassedError):  # the check below shows missing reads
+            what = "every read is in an activity log"
+            context.cluster.wait_until(logged, context.options.settle_s, what)
 
     def undisturbed() -> bool:
         nonlocal replicas, word
         replicas, view = context.replicas("catalog"), _view(store)
-        word = uuid.uuid4().hex[:8]
+        word, listed = uuid.uuid4().hex[:8], listings()
         for number in range(EVEN_READS):
             store.get(f"/search?topic=even-{word}-{number}")
-        return view == _view(store) and _identities(replicas) == _identities(
+        if view != _view(store) or _identities(replicas) != _identities(
             context.replicas("catalog")
-        )
+        ):
+            return False
+        count_reads()
+        return _is_even(counts, replicas) or listings() == listed
 
-    def counted() -> dict[str, int]:
-        line = f"query_by_topic,even-{word}-"
-        logs = {replica.name: context.cluster.logs(replica.name) for replica in replicas}
-        return {name: sum(line in each for each in lines) for name, lines in logs.items()}
-
-    with contextlib.suppress(DeadlinePassedError):  # on a timeout, use the last round of reads
+    try:
         what = f"the set of replicas is stable for {EVEN_READS} reads"
         context.cluster.wait_until(undisturbed, context.options.healthy_s, what)
+    except DeadlinePassedError:  # use the last round of reads
+        count_reads()
     store.close()
-    counts: dict[str, int] = {}
+    detail = ", ".join(f"{name} {count}" for name, count in counts.items())
+    context.check("reads are balanced across live replicas", _is_even(counts, replicas), detail)
 
-    def logged() -> bool:
-        counts.update(counted())
-        return sum(counts.values()) >= EVEN_READS
 
-    with contextlib.suppress(DeadlinePassedError):  # the check below shows missing reads
-        what = "every read is in an activity log"
-        context.cluster.wait_until(logged, context.options.settle_s, what)
+def _is_even(counts: dict[str, int], replicas: list[MemberStatus]) -> bool:
     healthy = {replica.name for replica in replicas if replica.healthy}
     alive = [count for name, count in counts.items() if name in healthy]
     dead = [count for name, count in counts.items() if name not in healthy]
-    even = alive and max(alive) - min(alive) <= 1 and sum(alive) == EVEN_READS and not any(dead)
-    detail = ", ".join(f"{name} {count}" for name, count in counts.items())
-    context.check("reads are balanced across live replicas", even, detail)
+    return sum(alive) == EVEN_READS and max(alive) - min(alive) <= 1 and not any(dead)
 
 
 def _view(store: Store) -> list[tuple[object, ...]]:

@@ -138,6 +138,27 @@ def test_reads_are_counted_while_the_replicas_stay_the_same(
     assert len(reads) == 2 * purchase_scenarios.EVEN_READS
 
 
+def test_reads_are_repeated_if_a_web_ui_unbalanced_them(tmp_path, monkeypatch):
+    """The page's listings take turns in the same round robin."""
+    handle = ReplicatedStore.handle
+    reads = []
+
+    def with_listings(store, name, request):
+        if name.startswith("frontend") and request.path == "/search":
+            reads.append(request.args["topic"])
+            if len(reads) in (2, 4):
+                store.log("catalog", "query_by_topic,")
+        return handle(store, name, request)
+
+    monkeypatch.setattr(ReplicatedStore, "handle", with_listings)
+    with FakeCluster.open() as cluster:
+        context = context_of(cluster, tmp_path)
+        purchase_scenarios.check_even_load(context)
+    (found,) = context.result.checks
+    assert found.passed, found.detail
+    assert len(reads) == 2 * purchase_scenarios.EVEN_READS
+
+
 def test_a_replica_that_refuses_is_read_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
