@@ -192,10 +192,6 @@ format: $(READY) ## Format the code, and fix what can be fixed safely
 docs: $(READY) ## Regenerate the command, settings, metrics and Python references in docs/reference/
 	@$(RUN) -m emporium_tools.references
 
-.PHONY: surface
-surface: $(READY) ## Add new routes, flags and other public names to the snapshot
-	@cd services && ../$(RUN) -m tests.surface $(ARGS)
-
 .PHONY: test-quick
 test-quick: $(READY) ## Run the unit and HTTP tests and a few simulation seeds
 	@$(PYTEST) -q -m "$(REGULAR)" services/tests/unit \
