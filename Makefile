@@ -67,7 +67,7 @@ up: $(LOCAL_READY) ## Run a local store in the foreground (LIKE=toy-store ARGS="
 
 .PHONY: designs
 designs: $(READY) ## Repeat the five designs' tests and experiments in one report (LIKE=toy-store: only one)
-	@$(RUN) -m emporium._cli.designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
+	@$(RUN) -m emporium.cli.designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
 
 .PHONY: shop
 shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
@@ -220,7 +220,7 @@ test-full: ## Run every test, for several hours; `.ci/run --part NAME` runs one 
 	@.ci/run --full
 
 LOWEST_TESTS := unit/roles/frontend unit/client unit/core/http integration/roles/test_traces.py \
-  integration/roles/test_serve.py unit/tools/local unit/core/net/test_frames.py \
+  integration/roles/test_serve.py unit/local unit/core/net/test_frames.py \
   unit/core/replication/test_wire*.py unit/core/ops/test_metrics.py \
   unit/lab/bench/test_parameter_sweep.py
 

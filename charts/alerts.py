@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from emporium._core.contracts.health import kinds, verdict
+from emporium.core.contracts.health import kinds, verdict
 
 MINUTES: Final = 420
 """The longest window of a rule is six hours."""

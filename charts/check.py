@@ -32,7 +32,7 @@ import yaml
 import alerts
 import schema
 import texts
-from emporium._roles.editions.item_files.columns.columns import FIELDS
+from emporium.editions.item_files.columns.columns import FIELDS
 from emporium_tools import programs
 from emporium_tools.built import built_tool
 from emporium_tools.checks import run_checks

@@ -6,25 +6,25 @@ import json
 from dataclasses import replace
 from typing import Any, Final
 
-from emporium._core.contracts.messages.catalog_requests import OUT_OF_STOCK, ItemChanged
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import Rejection
-from emporium._core.contracts.rules.attribute_kinds import MAX_USES
-from emporium._core.contracts.rules.attributes import ItemAttributes
-from emporium._core.contracts.rules.extended import extended
-from emporium._core.contracts.rules.limits import LONGEST_TITLE, LONGEST_TOPIC
-from emporium._core.contracts.rules.shop_limits import MAX_ITEMS
-from emporium._core.ledger.json_text import dump
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication import wire
-from emporium._core.replication.snapshots.snapshot_text import joined
-from emporium._core.storage.backup import decode_backup, encode_backup
-from emporium._core.storage.data_folder import RESTORE
-from emporium._lab.bench.large_stores.held_store import write_held_store
-from emporium._roles.catalog.idempotency import outcomes, refusals
-from emporium._roles.catalog.idempotency.overflow import BRIEF_MS, MAX_BRIEF
-from emporium._roles.catalog.items.inventory import details_of
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK, ItemChanged
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import Rejection
+from emporium.core.contracts.rules.attribute_kinds import MAX_USES
+from emporium.core.contracts.rules.attributes import ItemAttributes
+from emporium.core.contracts.rules.extended import extended
+from emporium.core.contracts.rules.limits import LONGEST_TITLE, LONGEST_TOPIC
+from emporium.core.contracts.rules.shop_limits import MAX_ITEMS
+from emporium.core.ledger.json_text import dump
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication import wire
+from emporium.core.replication.snapshots.snapshot_text import joined
+from emporium.core.storage.backup import decode_backup, encode_backup
+from emporium.core.storage.data_folder import RESTORE
+from emporium.lab.bench.large_stores.held_store import write_held_store
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.idempotency import outcomes, refusals
+from emporium.roles.catalog.idempotency.overflow import BRIEF_MS, MAX_BRIEF
+from emporium.roles.catalog.items.inventory import details_of
 
 SHAPES: Final = {
     "typical": (36, 60, 20, 1_024, 0),

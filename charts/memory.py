@@ -17,23 +17,23 @@ import yaml
 
 import full_store
 from containers import Containers, limited
-from emporium._core.contracts.rules.shop_limits import MAX_ITEMS
-from emporium._core.http.server.connection_table import HTTPS_WEIGHT
-from emporium._core.ops.config.arguments import whole_number
-from emporium._core.ops.descriptors import MOST_PUBLIC
-from emporium._core.ops.telemetry.scrape import read_status
-from emporium._lab.bench import wrk
-from emporium._lab.bench.load.connections import require_load
-from emporium._lab.bench.load.https import OFFSET as HTTPS_PORT_OFFSET
-from emporium._lab.bench.load.https import https_settings
-from emporium._lab.bench.wrk_workloads import Workload
-from emporium._lab.cluster.local import LocalCluster, temporary_plan
-from emporium._lab.cluster.port import DeadlinePassedError, wait_until
-from emporium._tools.admin.backup.pods import in_pod_source
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import SERVE, Launcher
+from emporium.admin.backup.pods import in_pod_source
 from emporium.client.addresses import direct_request
+from emporium.core.contracts.rules.shop_limits import MAX_ITEMS
+from emporium.core.http.server.connection_table import HTTPS_WEIGHT
+from emporium.core.ops.config.arguments import whole_number
+from emporium.core.ops.descriptors import MOST_PUBLIC
+from emporium.core.ops.telemetry.scrape import read_status
+from emporium.lab.bench import wrk
+from emporium.lab.bench.load.connections import require_load
+from emporium.lab.bench.load.https import OFFSET as HTTPS_PORT_OFFSET
+from emporium.lab.bench.load.https import https_settings
+from emporium.lab.bench.wrk_workloads import Workload
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.lab.cluster.port import DeadlinePassedError, wait_until
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
 from emporium_tools.errors import ToolError
 
 VALUES: Final = yaml.safe_load(
@@ -53,7 +53,7 @@ end
 """
 BACKUP_JOB: Final = """
 import sys, pathlib, boto3
-from emporium._tools.admin import backup_job as job
+from emporium.admin import backup_job as job
 boto3.client("s3", "local", aws_access_key_id="unused", aws_secret_access_key="unused")
 folder, file = job.StoreFolder(pathlib.Path(sys.argv[1])), pathlib.Path(sys.argv[2])
 job.back_up(folder, job.read_store(folder), file, print, len)
@@ -151,7 +151,7 @@ class Trial:
     def _archive(self) -> None:
         catalog = self.launcher.plan.of("catalog")
         command = [*self._containers.enter("archive"), sys.executable, "-m"]
-        command += ["emporium._tools.admin.archive.program", str(self._folder.root / "archive")]
+        command += ["emporium.admin.archive.program", str(self._folder.root / "archive")]
         command += ["--catalog", ",".join(each.address for each in catalog)]
         command += ["--token-file", str(self._folder.token_files["operator"])]
         with subprocess.Popen(command) as archiver:
@@ -170,7 +170,7 @@ class Trial:
         """The catalog's init container."""
         root, peer = self._folder.root, self.launcher.plan.endpoint("catalog-1").health_address
         store = ("--catalog", peer, "--edition", "bookstore", "--price-decimals", "2")
-        program = "emporium._tools.admin.archive.restore_replica"
+        program = "emporium.admin.archive.restore_replica"
         self._run("catalog-0", "-m", program, root / "archive", "--data", root / "new", *store)
 
     def _run(self, container: str, *arguments: str | Path) -> None:

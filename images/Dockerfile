@@ -53,44 +53,44 @@ COPY --from=packages /opt/emporium/packages /opt/emporium/packages
 # --- the source code: the packages that all roles share, then those of each role ---
 FROM build AS shared-code
 COPY services/emporium/__init__.py /opt/emporium/services/emporium/
-COPY services/emporium/compat/ /opt/emporium/services/emporium/compat/
 COPY services/emporium/contracts/ /opt/emporium/services/emporium/contracts/
-COPY services/emporium/_roles/__init__.py /opt/emporium/services/emporium/_roles/
-COPY services/emporium/_core/__init__.py /opt/emporium/services/emporium/_core/
-COPY services/emporium/_core/replication/ /opt/emporium/services/emporium/_core/replication/
-COPY services/emporium/_core/contracts/ /opt/emporium/services/emporium/_core/contracts/
-COPY services/emporium/_core/ledger/ /opt/emporium/services/emporium/_core/ledger/
-COPY services/emporium/_core/ops/ /opt/emporium/services/emporium/_core/ops/
+COPY services/emporium/roles/__init__.py /opt/emporium/services/emporium/roles/
+COPY services/emporium/core/__init__.py /opt/emporium/services/emporium/core/
+COPY services/emporium/core/replication/ /opt/emporium/services/emporium/core/replication/
+COPY services/emporium/core/contracts/ /opt/emporium/services/emporium/core/contracts/
+COPY services/emporium/core/ledger/ /opt/emporium/services/emporium/core/ledger/
+COPY services/emporium/core/ops/ /opt/emporium/services/emporium/core/ops/
 
 FROM shared-code AS service-code
-COPY services/emporium/_core/net/ /opt/emporium/services/emporium/_core/net/
-COPY services/emporium/_core/http/ /opt/emporium/services/emporium/_core/http/
-COPY services/emporium/_roles/editions/ /opt/emporium/services/emporium/_roles/editions/
-COPY services/emporium/_core/leases/ /opt/emporium/services/emporium/_core/leases/
+COPY services/emporium/core/net/ /opt/emporium/services/emporium/core/net/
+COPY services/emporium/core/http/ /opt/emporium/services/emporium/core/http/
+COPY services/emporium/http/ /opt/emporium/services/emporium/http/
+COPY services/emporium/editions/ /opt/emporium/services/emporium/editions/
+COPY services/emporium/core/leases/ /opt/emporium/services/emporium/core/leases/
 
 FROM service-code AS replica-code
-COPY services/emporium/_core/storage/ /opt/emporium/services/emporium/_core/storage/
-COPY services/emporium/_core/migrations/ /opt/emporium/services/emporium/_core/migrations/
-COPY services/emporium/_core/node/ /opt/emporium/services/emporium/_core/node/
+COPY services/emporium/core/storage/ /opt/emporium/services/emporium/core/storage/
+COPY services/emporium/core/migrations/ /opt/emporium/services/emporium/core/migrations/
+COPY services/emporium/core/node/ /opt/emporium/services/emporium/core/node/
 
 # chmod keeps the code readable for the image's user when the checkout has a strict umask.
 FROM service-code AS frontend-code
-COPY services/emporium/_roles/frontend/ /opt/emporium/services/emporium/_roles/frontend/
+COPY services/emporium/roles/frontend/ /opt/emporium/services/emporium/roles/frontend/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM service-code AS cache-code
-COPY services/emporium/_roles/cache/ /opt/emporium/services/emporium/_roles/cache/
+COPY services/emporium/roles/cache/ /opt/emporium/services/emporium/roles/cache/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM replica-code AS catalog-code
-COPY services/emporium/_roles/catalog/ /opt/emporium/services/emporium/_roles/catalog/
+COPY services/emporium/roles/catalog/ /opt/emporium/services/emporium/roles/catalog/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM replica-code AS order-code
-COPY services/emporium/_roles/order/ /opt/emporium/services/emporium/_roles/order/
+COPY services/emporium/roles/order/ /opt/emporium/services/emporium/roles/order/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
@@ -142,17 +142,16 @@ COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
 
 FROM shared-code AS client-code
 COPY services/emporium/client/ /opt/emporium/services/emporium/client/
-COPY services/emporium/_lab/ /opt/emporium/services/emporium/_lab/
+COPY services/emporium/lab/ /opt/emporium/services/emporium/lab/
 # What a backup reads journals with.
-COPY services/emporium/_core/storage/ /opt/emporium/services/emporium/_core/storage/
-COPY services/emporium/_roles/catalog/ /opt/emporium/services/emporium/_roles/catalog/
-COPY services/emporium/_roles/order/ /opt/emporium/services/emporium/_roles/order/
-COPY services/emporium/_roles/editions/ /opt/emporium/services/emporium/_roles/editions/
-COPY services/emporium/_core/migrations/ /opt/emporium/services/emporium/_core/migrations/
-COPY services/emporium/_core/node/ /opt/emporium/services/emporium/_core/node/
-COPY services/emporium/_tools/__init__.py /opt/emporium/services/emporium/_tools/
-COPY services/emporium/_tools/local/ /opt/emporium/services/emporium/_tools/local/
-COPY services/emporium/_tools/admin/ /opt/emporium/services/emporium/_tools/admin/
+COPY services/emporium/core/storage/ /opt/emporium/services/emporium/core/storage/
+COPY services/emporium/roles/catalog/ /opt/emporium/services/emporium/roles/catalog/
+COPY services/emporium/roles/order/ /opt/emporium/services/emporium/roles/order/
+COPY services/emporium/editions/ /opt/emporium/services/emporium/editions/
+COPY services/emporium/core/migrations/ /opt/emporium/services/emporium/core/migrations/
+COPY services/emporium/core/node/ /opt/emporium/services/emporium/core/node/
+COPY services/emporium/local/ /opt/emporium/services/emporium/local/
+COPY services/emporium/admin/ /opt/emporium/services/emporium/admin/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 

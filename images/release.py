@@ -41,7 +41,7 @@ from emporium_tools.programs import run  # noqa: E402
 VERSION: Final = re.compile(r"(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)")
 PLACES: Final = {
     "pyproject.toml": r'(?m)^version = "(.*)"$',
-    "services/emporium/_core/ops/version.py": r'(?m)^VERSION: Final = "(.*)"$',
+    "services/emporium/core/ops/version.py": r'(?m)^VERSION: Final = "(.*)"$',
     "charts/emporium/Chart.yaml": r'(?m)^(?:v|appV)ersion: "?([^"\s]+)',
     "images/docker-bake.hcl": r'variable "VERSION" \{\s+default = "(.*)"',
     "images/compose.https.yaml": r"\$\{VERSION:-(.*?)\}",
@@ -249,7 +249,7 @@ def _from_root(link: str) -> str:
 def _about(source: Source, registry: str) -> dict[str, object]:
     """The lines of Chart.yaml that only a release has."""
     icon = b64encode(
-        (ROOT / "services/emporium/_roles/frontend/ui/page/icon.svg").read_bytes()
+        (ROOT / "services/emporium/roles/frontend/ui/page/icon.svg").read_bytes()
     ).decode()
     about: dict[str, object] = {"icon": f"data:image/svg+xml;base64,{icon}"}
     notes: dict[str, object] = {"license": "Apache-2.0"}

@@ -18,11 +18,11 @@ from pathlib import Path
 from werkzeug.serving import make_server
 
 from emporium import Client
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.interrupts import stop_signals_interrupt
-from emporium._tools.local.layout import MOST_FRONTENDS, port_offsets
-from emporium._tools.local.ports import free_base, is_free, refusal
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.local.interrupts import stop_signals_interrupt
+from emporium.local.layout import MOST_FRONTENDS, port_offsets
+from emporium.local.ports import free_base, is_free, refusal
 
 HOST, PORT = "127.0.0.1", 5050
 LARGEST_STORE = {"frontend": MOST_FRONTENDS, "catalog": 5, "order": 5, "cache": 1}

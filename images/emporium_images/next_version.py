@@ -12,7 +12,7 @@ from typing import Final
 
 from emporium_tools.errors import ToolError
 
-WIRE: Final = Path("services/emporium/_core/replication/wire.py")
+WIRE: Final = Path("services/emporium/core/replication/wire.py")
 _NEWEST: Final = re.compile(r"(?m)^(NEWEST_MESSAGE_VERSION(?:: \S+)? = )([0-9]+)$")
 
 

@@ -106,7 +106,7 @@ def registry() -> Iterator[str]:
 
 def assert_runs(image: str, role: str) -> None:
     """The image's user can import the role's program, and Python compiles no file for that."""
-    module = "lab.scenarios.job" if role == "client" else f"http.serve, emporium._roles.{role}"
+    module = "lab.scenarios.job" if role == "client" else f"http.serve, emporium.roles.{role}"
     compiled = python_in(image, f"{PRINT_COMPILED}import emporium.{module}").split()
     assert [name for name in compiled if name.endswith(".py")] == []
 

@@ -29,7 +29,7 @@ from tests.support.waiting import eventually
 pytestmark, registry = engine.pytestmark, engine.registry
 COMMAND_S = 900
 VERSION = read_source().version
-SHARED = "services/emporium/_core/ops/probe.py"
+SHARED = "services/emporium/core/ops/probe.py"
 """Every role has this package."""
 TOOLS = {
     "helm": 'echo --reset-then-reuse-values; [ "$2" = --help ]',
@@ -185,7 +185,7 @@ def test_a_changed_file_arrives_and_so_does_its_reversal(cluster):
 
 def test_a_file_is_added_renamed_and_deleted(cluster):
     """It belongs to one role."""
-    names = ["services/emporium/_roles/cache/one.py", "services/emporium/_roles/cache/two.py"]
+    names = ["services/emporium/roles/cache/one.py", "services/emporium/roles/cache/two.py"]
     one, two = (cluster.checkout / name for name in names)
     for change in (one.touch, lambda: one.rename(two), two.unlink):
         change()

@@ -96,13 +96,13 @@ def test_only_image_inputs_change_the_plan(root, tf):
     (root / "bin" / "docker").unlink()
     tf("apply", "-auto-approve", PUSHED=pushed)
     (root / "services/emporium/__pycache__").mkdir()
-    for name in ("__pycache__/a.pyc", "_roles/order/.DS_Store", "../../README.md"):
+    for name in ("__pycache__/a.pyc", "roles/order/.DS_Store", "../../README.md"):
         (root / "services/emporium" / name).touch()
     tf("plan", "-detailed-exitcode", PUSHED=pushed)
 
     steps = [line.split() for line in (ROOT / DOCKERFILE).read_text().splitlines()]
     copied = {root / step[1] for step in steps if step[:1] == ["COPY"]}
-    copied |= {root / DOCKERFILE, root / "services/emporium/_roles/order/__init__.py"}
+    copied |= {root / DOCKERFILE, root / "services/emporium/roles/order/__init__.py"}
     for path in filter(os.path.isfile, copied):
         original = path.read_bytes()
         path.write_bytes(original + b"\n")

@@ -12,8 +12,8 @@ from typing import Any, Final
 
 import requests
 
-from emporium._lab.scenarios.items import LOAD_ITEMS
 from emporium.client.addresses import direct_request
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e._namespaces import thread_in
 from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.steps import report

@@ -14,19 +14,19 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import cast
 
-from emporium._core.ops.config import settings
-from emporium._lab.checkers.history import REFUSED, Operation
-from emporium._lab.cluster.fault_injection import REPORT
-from emporium._lab.cluster.port import Cluster, HttpCluster, Member
-from emporium._lab.report.results import ScenarioResult
-from emporium._lab.scenarios import runner
-from emporium._lab.scenarios.context import Options, ScenarioContext
-from emporium._lab.scenarios.items import SCARCE_ITEM
-from emporium._lab.scenarios.post_run_checks import StoreAudit
-from emporium._lab.workload.recording import LoadSettings
-from emporium._tools.admin.public_ports import PublicPorts
+from emporium.admin.public_ports import PublicPorts
 from emporium.client._transports.tls import trusting
 from emporium.client.orders import BUY, SELL
+from emporium.core.ops.config import settings
+from emporium.lab.checkers.history import REFUSED, Operation
+from emporium.lab.cluster.fault_injection import REPORT
+from emporium.lab.cluster.port import Cluster, HttpCluster, Member
+from emporium.lab.report.results import ScenarioResult
+from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options, ScenarioContext
+from emporium.lab.scenarios.items import SCARCE_ITEM
+from emporium.lab.scenarios.post_run_checks import StoreAudit
+from emporium.lab.workload.recording import LoadSettings
 
 # Slow enough to leave CPU time for the rollouts.
 LOAD = LoadSettings(buy_pause_s=0.3, read_pause_s=0.3)

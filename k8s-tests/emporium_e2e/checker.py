@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from emporium._lab.report import results as job_report
-from emporium._lab.report.document import (
+from emporium.lab.report import results as job_report
+from emporium.lab.report.document import (
     Block,
     Bullets,
     DataTable,
@@ -25,9 +25,9 @@ from emporium._lab.report.document import (
     Section,
     verdict_line,
 )
-from emporium._lab.report.writer import markdown
-from emporium._lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
-from emporium._lab.scenarios.context import Options
+from emporium.lab.report.writer import markdown
+from emporium.lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
+from emporium.lab.scenarios.context import Options
 from emporium_tools.errors import ToolError
 
 PASSED, FAILED, NOT_RUN = "passed", "failed", "not run"

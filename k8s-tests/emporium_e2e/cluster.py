@@ -21,8 +21,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from emporium._core.contracts.roles import ROLES
-from emporium._lab.cluster import fault_injection
+from emporium.core.contracts.roles import ROLES
+from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import Kubectl, wait_until
 from emporium_e2e.settings import HELM_TOOLS, Settings
 from emporium_e2e.steps import Steps

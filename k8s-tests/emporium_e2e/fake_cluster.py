@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from emporium._lab.cluster import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import Kubectl
 from emporium_e2e.cluster import OWN, Cluster
 from emporium_e2e.settings import Settings

@@ -14,7 +14,7 @@ from time import monotonic, sleep
 from types import TracebackType
 from typing import Any, Final, Self
 
-from emporium._lab.cluster import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import ASK_S, Helm, Kubectl, wait_until
 from emporium_e2e.cluster import CONTEXT, Cluster
 from emporium_e2e.steps import report

@@ -11,8 +11,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
-from emporium._lab.scenarios import job as job_program
-from emporium._lab.scenarios import runner
+from emporium.lab.scenarios import job as job_program
+from emporium.lab.scenarios import runner
 from emporium_e2e import checker, cluster
 from emporium_e2e.checker import NotRun, ThresholdRow, Verdict
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster

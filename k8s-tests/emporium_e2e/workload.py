@@ -24,11 +24,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 
-from emporium._lab.checkers.orders import in_full
-from emporium._lab.cluster import fault_injection
-from emporium._lab.report import results as job_report
-from emporium._lab.scenarios.items import scenario_items
-from emporium._lab.workload.store import Store
+from emporium.lab.checkers.orders import in_full
+from emporium.lab.cluster import fault_injection
+from emporium.lab.report import results as job_report
+from emporium.lab.scenarios.items import scenario_items
+from emporium.lab.workload.store import Store
 from emporium_e2e.client import Helm, Kubectl, wait_until
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster
 from emporium_e2e.fault_agent import FaultAgent

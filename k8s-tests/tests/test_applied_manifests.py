@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.scenarios.items import LOAD_ITEMS
 from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import PREVIOUS_RELEASE
 from emporium_e2e.steps import Steps

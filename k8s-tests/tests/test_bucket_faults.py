@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from emporium._lab.scenarios.items import LOAD_ITEMS
 from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e._s3 import SECRET, Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.steps import Steps, report

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
 from emporium_e2e.steps import report
@@ -121,10 +121,10 @@ def test_make_install(empty: Shop, clone: Path, install: Install) -> None:
         install("--set upgrade.finalize=true")
         assert empty.pod_uids() == before
 
-        (clone / "services/emporium/_roles/order/changed.py").write_text("print('new')\n", "utf-8")
+        (clone / "services/emporium/roles/order/changed.py").write_text("print('new')\n", "utf-8")
         install()
         assert empty.pod_uids().isdisjoint(before)
-        changed = ("python3", "-m", "emporium._roles.order.changed")
+        changed = ("python3", "-m", "emporium.roles.order.changed")
         assert empty.kubectl.execute(f"{STORE}-order-0", *changed) == b"new\n"
         assert empty.orders() == orders
         values = empty.helm.values(empty.helm.revision())

@@ -17,9 +17,9 @@ from typing import Any
 import pytest
 import yaml
 
-from emporium._core.ops.version import VERSION
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.client.http_client import Recorded
+from emporium.core.ops.version import VERSION
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e._s3 import SECRET, Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import CONTEXT, Cluster, build_release_images

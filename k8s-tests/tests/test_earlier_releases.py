@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 
-from emporium._core.ops.version import VERSION
-from emporium._core.replication.feature_levels import levels
-from emporium._lab.checkers.orders import in_full, terms
-from emporium._lab.scenarios.feed_consumer import FeedConsumer
-from emporium._lab.scenarios.flash_sale_checks import check_feed
-from emporium._lab.scenarios.items import LOAD_ITEMS
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Order, Recorded
+from emporium.core.ops.version import VERSION
+from emporium.core.replication.feature_levels import levels
+from emporium.lab.checkers.orders import in_full, terms
+from emporium.lab.scenarios.feed_consumer import FeedConsumer
+from emporium.lab.scenarios.flash_sale_checks import check_feed
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.cluster import (

@@ -11,9 +11,9 @@ from dataclasses import replace
 import pytest
 import yaml  # type: ignore[import-untyped]
 
-from emporium._lab.scenarios.items import load_items
-from emporium._roles.editions import find_edition
-from emporium._roles.editions.files import parse_items
+from emporium.editions import find_edition
+from emporium.editions.files import parse_items
+from emporium.lab.scenarios.items import load_items
 from emporium_e2e import checker
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import CONTEXT, Cluster, pinned_helm

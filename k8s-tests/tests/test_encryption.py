@@ -14,10 +14,10 @@ from typing import TypeVar
 import pytest
 
 from emporium import Client, Order
-from emporium._core.contracts.roles import ROLES
-from emporium._core.ops.config.token_files import archive_token
-from emporium._core.ops.version import VERSION
 from emporium.client.addresses import direct_request
+from emporium.core.contracts.roles import ROLES
+from emporium.core.ops.config.token_files import archive_token
+from emporium.core.ops.version import VERSION
 from emporium_e2e._capture import capturing
 from emporium_e2e._manifests import RenderedShop
 from emporium_e2e._s3 import Bucket

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, Order
-from emporium._lab.scenarios.items import LOAD_ITEMS
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import CONTEXT, ROOT
 from emporium_e2e.steps import report

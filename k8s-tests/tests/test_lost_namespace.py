@@ -16,9 +16,9 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, Order
-from emporium._lab.checkers.orders import in_full
-from emporium._lab.cluster import fault_injection
-from emporium._tools.admin.backup.in_pod import SUFFIX
+from emporium.admin.backup.in_pod import SUFFIX
+from emporium.lab.checkers.orders import in_full
+from emporium.lab.cluster import fault_injection
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import FaultAgent

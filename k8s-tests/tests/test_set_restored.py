@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._lab.scenarios.items import LOAD_ITEMS
+from emporium.cli import main as cli
 from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.rights import MATRIX, rights_of
 from emporium_e2e.session import RunResult

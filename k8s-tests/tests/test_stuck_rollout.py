@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._lab.scenarios.items import LOAD_ITEMS
 from emporium.client.http_client import Recorded
+from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.session import RunResult

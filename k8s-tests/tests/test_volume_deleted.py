@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.bench.large_stores.sold_store import write_sold_store
-from emporium._lab.cluster import fault_injection
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium._roles.editions.files import parse_items
-from emporium._tools.admin.backup import pods
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup import pods
 from emporium.client.http_client import Recorded
+from emporium.editions.files import parse_items
+from emporium.lab.bench.large_stores.sold_store import write_sold_store
+from emporium.lab.cluster import fault_injection
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.local.folder import StoreFolder
 from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import FaultAgent
 from emporium_e2e.steps import report

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e import client, cluster, session, settings
 from emporium_e2e.cluster import CONTEXT, KIND, OWN, Machine
 from emporium_e2e.settings import Settings

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster import fault_injection
+from emporium.lab.cluster import fault_injection
 from emporium_e2e import fault_agent
 from emporium_e2e.client import ASK_S, Helm, Kubectl
 from emporium_e2e.cluster import BY_API, CONTEXT, Cluster

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.cluster import fault_injection
-from emporium._lab.cluster.kubernetes import KubernetesCluster
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.kubernetes import KubernetesCluster
 from emporium_e2e import cluster, session
 from emporium_e2e.cluster import CONTEXT
 

@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.cluster import fault_injection
-from emporium._lab.report import results as job_report
-from emporium._lab.scenarios import job as job_program
+from emporium.lab.cluster import fault_injection
+from emporium.lab.report import results as job_report
+from emporium.lab.scenarios import job as job_program
 from emporium_e2e import workload
 from emporium_e2e.client import Kubectl, wait_until
 from emporium_e2e.fake_cluster import FakeCluster, World

@@ -8,8 +8,6 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any
 
-from emporium.compat import importer
-
 if TYPE_CHECKING:
     from emporium.client.http_client import (
         NO_OWN_LIMIT,
@@ -52,8 +50,6 @@ __all__ = [
     "StoreError",
     "Unknown",
 ]
-
-importer.install()
 
 
 if not TYPE_CHECKING:  # a type checker would accept any name if it saw `__getattr__`

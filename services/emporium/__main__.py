@@ -17,11 +17,11 @@ def main() -> int:
     if default:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     gc.disable()  # garbage collection would take a sixth of the import time, and free little
-    from emporium._cli import command_table  # noqa: PLC0415 (the imports take the time)
-    from emporium._cli import main as cli  # noqa: PLC0415
+    from emporium.cli import command_table  # noqa: PLC0415 (the imports take the time)
+    from emporium.cli import main as cli  # noqa: PLC0415
 
     if module := command_table.MODULE_OF.get("".join(sys.argv[1:2])):
-        importlib.import_module(f"emporium._cli.{module}")
+        importlib.import_module(f"emporium.cli.{module}")
     gc.freeze()
     gc.enable()
     if default:

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 import emporium
-from emporium._tools.testing.plugin import emporium_store
 from emporium.client import _types, feed
 from emporium.testing import TemporaryStore
+from emporium.testing.plugin import emporium_store
 
 WIDTH: Final = 80
 

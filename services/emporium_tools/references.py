@@ -21,20 +21,20 @@ from pathlib import Path
 from typing import Final
 from unittest import mock
 
-from emporium._cli.command_table import GROUPS
-from emporium._cli.main import build_parser
-from emporium._cli.selection.options import TITLE
-from emporium._cli.shared.option_groups import ITEM_FILE
-from emporium._cli.shared.setting_options import option_of
-from emporium._cli.shared.usage import arguments, subcommands
-from emporium._core.contracts.health.kinds import SEVERITY
-from emporium._core.contracts.health.store_health import HealthProblem
-from emporium._core.contracts.roles import ROLES
-from emporium._core.ops.config.setting_kinds import PREFIX, Kind
-from emporium._core.ops.config.setting_records import TABLE
-from emporium._core.ops.telemetry.meanings import COUNTERS, GAUGES
-from emporium._core.ops.telemetry.metrics import FrontendMetrics, ReplicaMetrics
-from emporium._core.ops.telemetry.problem_metrics import ProblemCollector
+from emporium.cli.command_table import GROUPS
+from emporium.cli.main import build_parser
+from emporium.cli.selection.options import TITLE
+from emporium.cli.shared.option_groups import ITEM_FILE
+from emporium.cli.shared.setting_options import option_of
+from emporium.cli.shared.usage import arguments, subcommands
+from emporium.core.contracts.health.kinds import SEVERITY
+from emporium.core.contracts.health.store_health import HealthProblem
+from emporium.core.contracts.roles import ROLES
+from emporium.core.ops.config.setting_kinds import PREFIX, Kind
+from emporium.core.ops.config.setting_records import TABLE
+from emporium.core.ops.telemetry.meanings import COUNTERS, GAUGES
+from emporium.core.ops.telemetry.metrics import FrontendMetrics, ReplicaMetrics
+from emporium.core.ops.telemetry.problem_metrics import ProblemCollector
 from emporium_tools import python_reference
 
 DIRECTORY: Final = Path(__file__).resolve().parents[2] / "docs" / "reference"
@@ -180,7 +180,7 @@ def commands() -> tuple[str, dict[str, str]]:
     with (  # the help shows defaults from the user's environment
         mock.patch.dict(os.environ, clear=True),
         mock.patch(
-            "emporium._cli.selection.options.default_root", return_value="~/.local/state/emporium"
+            "emporium.cli.selection.options.default_root", return_value="~/.local/state/emporium"
         ),
     ):
         parsers = subcommands(build_parser())

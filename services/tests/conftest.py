@@ -12,11 +12,11 @@ import pytest
 from hypothesis import settings as hypothesis_settings
 from werkzeug.routing import Rule
 
-from emporium._cli import main as cli
-from emporium._core.ops import descriptors
+from emporium.cli import main as cli
+from emporium.core.ops import descriptors
 
 # The entry point is missing where the package is only on the path.
-from emporium._tools.testing.plugin import emporium_store  # noqa: F401
+from emporium.testing.plugin import emporium_store  # noqa: F401
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}

@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from emporium import Client, Refused
-from emporium._core.contracts.roles import ROLES
-from emporium._core.replication.feature_levels import levels
+from emporium.core.contracts.roles import ROLES
+from emporium.core.replication.feature_levels import levels
 from emporium_e2e._controllers.argo import Application, argo_cd
 from emporium_e2e._controllers.cert_manager import cert_manager
 from emporium_e2e._controllers.process import Fabric

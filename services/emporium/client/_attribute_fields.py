@@ -7,7 +7,7 @@ from dataclasses import field
 from datetime import datetime
 from typing import Any, TypeVar
 
-from emporium._core.contracts.rules.attribute_kinds import Attribute
+from emporium.core.contracts.rules.attribute_kinds import Attribute
 
 T = TypeVar("T")
 

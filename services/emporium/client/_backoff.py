@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from datetime import UTC
 from email.utils import parsedate_to_datetime
 
-from emporium._core.ops.clock import SYSTEM
 from emporium.client.responses import HttpAnswer
+from emporium.core.ops.clock import SYSTEM
 
 PAUSE_S = 0.02
 """The limit of the first pause between two rounds over all frontends."""

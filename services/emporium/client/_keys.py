@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from emporium._core.contracts.rules.text import KEY_FORM, KEY_RULE
 from emporium.client._paths import text_of
 from emporium.client.outcomes import MALFORMED, Refused
+from emporium.core.contracts.rules.text import KEY_FORM, KEY_RULE
 
 
 def key_text(request_id: object) -> str:

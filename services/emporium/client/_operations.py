@@ -11,12 +11,6 @@ from uuid import UUID
 
 import msgspec
 
-from emporium._core.contracts.rules.attributes import (
-    CART_ATTRIBUTES,
-    EDIT_ATTRIBUTES,
-    ITEM_ATTRIBUTES,
-)
-from emporium._core.ops.random_ids import new_request_id
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
 from emporium.client._calls import LOGGER, Call
@@ -50,6 +44,12 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.core.contracts.rules.attributes import (
+    CART_ATTRIBUTES,
+    EDIT_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+)
+from emporium.core.ops.random_ids import new_request_id
 
 ReadLevel = Literal["linearizable", "primary", "local"]
 """The consistency of a read. See "Read levels" in docs/reference/http.md."""

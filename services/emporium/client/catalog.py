@@ -6,15 +6,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.contracts.rules.attributes import (
-    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
-    ITEM_ATTRIBUTES,
-    SHOWN_ITEM_ATTRIBUTES,
-)
 from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import Unavailability
 from emporium.client.errors import StoreError
+from emporium.core.contracts.rules.attributes import (
+    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+    SHOWN_ITEM_ATTRIBUTES,
+)
 
 
 @loads_old_pickles

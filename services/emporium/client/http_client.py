@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from emporium._core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.client._async_client import AsyncClient
 from emporium.client._operations import (
     MAX_PAGE_ITEMS,
@@ -50,6 +49,7 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 
 __all__ = [
     "ANSWER_TIMEOUT_S",

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from emporium._core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
 from emporium.client._attribute_fields import received, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import OrderState
 from emporium.client._unwrap import Placed
+from emporium.core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
 CONFIRMED: Final = "confirmed"

@@ -13,9 +13,9 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import unquote
 
-from emporium._core.contracts.messages.no_route import NO_ROUTE
 from emporium.client._redaction import without_keys
 from emporium.client.orders import BUY
+from emporium.core.contracts.messages.no_route import NO_ROUTE
 
 KEY_HEADER: Final = "Idempotency-Key"
 PROBLEM_TYPE: Final = "urn:emporium:problem:"

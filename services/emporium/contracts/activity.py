@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from emporium._core.contracts.rules.attributes import ItemAttributes
+from emporium.core.contracts.rules.attributes import ItemAttributes
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
 """The interface of an edition, which defines the items, routes and formats of one kind of store.
 
 An edition is a package with a function `edition(design)`, which returns an `Edition`, and a file
-`openapi.yaml`. `_roles/editions` finds it by name and passes it to the role that starts, so that
+`openapi.yaml`. `editions` finds it by name and passes it to the role that starts, so that
 no role imports an edition. Its class is a subclass of `Edition` and overrides what differs.
 """
 
@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from emporium._core.contracts.messages.catalog_requests import BUY
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import Table
+from emporium.core.contracts.messages.catalog_requests import BUY
 
 if TYPE_CHECKING:
     from flask import Blueprint

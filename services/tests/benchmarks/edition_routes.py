@@ -8,16 +8,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
-from emporium._lab.bench import systems_under_test, wrk
-from emporium._lab.bench.baselines import tuned_results
-from emporium._lab.bench.baselines.tuned_comparison import drain
-from emporium._lab.bench.baselines.tuned_results import Round
-from emporium._lab.bench.measuring import Aim, ratios, spread
-from emporium._lab.bench.wrk_workloads import ITEMS_FILE, ORDER, Workload
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions import find_edition
-from emporium._tools.local.errors import LocalError
 from emporium.client.addresses import direct_request
+from emporium.editions import find_edition
+from emporium.lab.bench import systems_under_test, wrk
+from emporium.lab.bench.baselines import tuned_results
+from emporium.lab.bench.baselines.tuned_comparison import drain
+from emporium.lab.bench.baselines.tuned_results import Round
+from emporium.lab.bench.measuring import Aim, ratios, spread
+from emporium.lab.bench.wrk_workloads import ITEMS_FILE, ORDER, Workload
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.errors import LocalError
 
 CLIENTS = (9, 256)
 COUNTS = {"frontend": 1, "catalog": 3, "order": 3}

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import HOST, Up, config_text, run_apart
 
 COUNTS = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from emporium._roles.frontend.ui import page_files
+from emporium.roles.frontend.ui import page_files
 from tests.browser import browsing, test_purchases, test_states
 from tests.browser.browsing import Browser
 from tests.support.fakes.fake_ui import FakeFrontend, serve

@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from emporium._core.contracts.health.kinds import SEVERITY
+from emporium.core.contracts.health.kinds import SEVERITY
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, SCREEN, reaches, says
 from tests.browser.running_store import SMALL, RunningStore

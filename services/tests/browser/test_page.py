@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium._roles.frontend.monitor.sales_record import SHORTEST_GAP_MS
+from emporium.roles.frontend.monitor.sales_record import SHORTEST_GAP_MS
 from tests.browser import browsing
 from tests.browser.browsing import (
     BUY,

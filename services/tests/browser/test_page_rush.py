@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from emporium._lab.workload.crowd import Size
+from emporium.lab.workload.crowd import Size
 from tests.benchmarks.page_rush import sale
 from tests.benchmarks.page_rush.servers import NGINX
 from tests.benchmarks.page_rush.visitors import Arrivals

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from emporium._tools.local import ports
+from emporium.local import ports
 from tests.benchmarks.page_rush.servers import NGINX
 from tests.benchmarks.page_rush.servers import nginx as serve
 from tests.browser import browsing

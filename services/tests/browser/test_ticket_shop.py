@@ -13,9 +13,9 @@ import psutil
 import pytest
 
 from emporium import Client
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.ports import free_base
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.local.ports import free_base
 from tests.browser.browsing import PHONE, picture, violations
 from tests.browser.running_store import COUNTS
 from tests.browser.staff.staff import TOO_WIDE

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from emporium._core.ops.config.token_files import archive_token
+from emporium.core.ops.config.token_files import archive_token
 from emporium_tools.releases import checkout
 from tests.support import chart
 from tests.support.chart import NAMESPACE, Network, Place, of_kind, render

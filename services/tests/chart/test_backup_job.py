@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.storage.data_folder import FolderLock
-from emporium._tools.admin import backup_job
-from emporium._tools.admin.backup.store_backup import read_store_backup
-from emporium._tools.admin.backup_job import make_backup, make_backup_soon
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin import backup_job
+from emporium.admin.backup.store_backup import read_store_backup
+from emporium.admin.backup_job import make_backup, make_backup_soon
+from emporium.core.ops.files import JOURNAL
+from emporium.core.storage.data_folder import FolderLock
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
 from tests.support import chart
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.fakes.fake_api_server import TOKEN, serving

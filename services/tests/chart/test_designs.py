@@ -2,12 +2,12 @@
 
 import pytest
 
-from emporium._core.contracts.roles import ROLES
-from emporium._core.ops.config import settings
-from emporium._roles.editions import find_edition
-from emporium._roles.editions.design_names import NUMBERS
-from emporium._roles.editions.files import read_items
-from emporium._tools.admin.local_store.environment import preset_environment
+from emporium.admin.local_store.environment import preset_environment
+from emporium.core.contracts.roles import ROLES
+from emporium.core.ops.config import settings
+from emporium.editions import find_edition
+from emporium.editions.design_names import NUMBERS
+from emporium.editions.files import read_items
 from tests.support import chart
 
 

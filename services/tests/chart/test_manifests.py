@@ -9,8 +9,8 @@ from typing import Final
 
 import pytest
 
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.setting_kinds import PREFIX
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.setting_kinds import PREFIX
 from tests.support import chart, pod_security, promql
 from tests.support.chart import Network, Place
 from tests.support.repository import ROOT

@@ -7,18 +7,18 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._core.node.replica import build_replica
-from emporium._core.ops.config.settings import read
-from emporium._core.ops.lifecycle import Lifecycle
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.editions import find_edition
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.local import ports
-from emporium._tools.local.layout import default_endpoints, port_offsets
+from emporium.core.node.replica import build_replica
+from emporium.core.ops.config.settings import read
+from emporium.core.ops.lifecycle import Lifecycle
+from emporium.editions import find_edition
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local import ports
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.support import chart, promql
 from tests.support.in_memory.catalog_data import DATA
 from tests.support.waiting import eventually

@@ -14,13 +14,13 @@ from typing import IO, Any, Final
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.storage.data_folder import FolderLock, set_aside
-from emporium._core.storage.decimals_file import record_decimals, stored_decimals
-from emporium._core.storage.restore import placed_backup
-from emporium._tools.admin.backup import pods as admin_pods
-from emporium._tools.admin.backup.pods import waiting_pod
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup import pods as admin_pods
+from emporium.admin.backup.pods import waiting_pod
+from emporium.core.ops.files import JOURNAL
+from emporium.core.storage.data_folder import FolderLock, set_aside
+from emporium.core.storage.decimals_file import record_decimals, stored_decimals
+from emporium.core.storage.restore import placed_backup
+from emporium.local.folder import StoreFolder
 from tests.support import chart, pod_security
 from tests.support.store_journals import logs_with, state_at_start, write_journal, write_store
 

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from emporium._core.replication.feature_levels.levels import NEWEST
+from emporium.core.replication.feature_levels.levels import NEWEST
 from emporium_tools.releases import checkout
 from tests.support import chart
 from tests.support.chart import CHART, COMPONENT, NAMESPACE, Network, Place, of_kind, render

@@ -17,8 +17,8 @@ import sys
 import time
 from pathlib import Path
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.cluster.port import Member
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import Member
 from tests.fuzz.questions import question
 from tests.support.repository import ROOT
 

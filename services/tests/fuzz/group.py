@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.node.node import Node
-from emporium._core.replication import effects as fx
-from emporium._core.replication.core import Core
-from emporium._core.replication.messages import Envelope
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.memory_journal import MemoryJournal, open_memory
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.node.node import Node
+from emporium.core.replication import effects as fx
+from emporium.core.replication.core import Core
+from emporium.core.replication.messages import Envelope
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.memory_journal import MemoryJournal, open_memory
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 
 TICK_MS = 20.0
 STAMP = 1_700_000_000_000

@@ -8,8 +8,8 @@ import typing
 from random import Random
 from typing import Any
 
-from emporium._core.contracts.messages import catalog_requests, order_requests
-from emporium._core.replication import messages, wire
+from emporium.core.contracts.messages import catalog_requests, order_requests
+from emporium.core.replication import messages, wire
 
 KINDS = [
     kind

@@ -17,20 +17,20 @@ from random import Random
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
     ForwardChange,
     RegisterOrders,
     RequestTake,
 )
-from emporium._core.ledger.json_text import BadState
-from emporium._core.net import frames
-from emporium._core.net.frames import FrameError
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.log import LogBroken
-from emporium._core.replication.states import InvariantError
-from emporium._core.replication.wire import Unsupported
+from emporium.core.ledger.json_text import BadState
+from emporium.core.net import frames
+from emporium.core.net.frames import FrameError
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.log import LogBroken
+from emporium.core.replication.states import InvariantError
+from emporium.core.replication.wire import Unsupported
 from tests.fuzz.group import Group, Member
 from tests.fuzz.messages import Odd
 from tests.support.in_memory.catalog_data import DATA

@@ -20,11 +20,11 @@ from tests.support.repository import SERVICES
 
 SEEDS = range(1, 41)
 PACKAGES = {
-    "replication": "_core/replication",
-    "leases": "_core/leases",
-    "catalog": "_roles/catalog",
-    "order": "_roles/order",
-    "cache": "_roles/cache",
+    "replication": "core/replication",
+    "leases": "core/leases",
+    "catalog": "roles/catalog",
+    "order": "roles/order",
+    "cache": "roles/cache",
 }
 NOT_PURE = ("app.py", "wsgi.py", "client.py")  # adapters, threads: tested over HTTP, by processes
 PARTS = (

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from emporium._core.replication.feature_levels.levels import NEWEST
-from emporium._roles.editions import OURS, find_edition
+from emporium.core.replication.feature_levels.levels import NEWEST
+from emporium.editions import OURS, find_edition
 from tests.support.chart import CHART
 
 

@@ -9,7 +9,7 @@ import sys
 import pytest
 from _pytest.mark.expression import Expression
 
-from emporium._lab.scenarios import job, runner
+from emporium.lab.scenarios import job, runner
 from tests.support.ci_checkout import Checkout
 from tests.support.repository import ROOT, refuse, texts
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.replication import states
+from emporium.core.replication import states
 from emporium_tools import references
 from tests.simulation.plants.plants import PLANTS
 from tests.support import repository

@@ -19,9 +19,9 @@ from emporium_images import next_version, source
 from emporium_images._stages import KEPT, REPOSITORY, Stage, least_used, read_stages
 from emporium_images.source import ROLES, Source
 
-from emporium._core.http.serve import STARTER
-from emporium._core.ops.version import VERSION
-from emporium._core.replication import wire
+from emporium.core.ops.version import VERSION
+from emporium.core.replication import wire
+from emporium.http.serve import STARTER
 from emporium_tools import _parallel
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
@@ -33,14 +33,14 @@ TEXT: Final = (ROOT / source.DOCKERFILE).read_text("utf-8")
 STEP: Final = re.compile(r"(?m)^([A-Z]+) ((?:.*\\\n)*.*)")
 """A step of a Dockerfile: its verb and its text, over all its lines."""
 CLIENT_PROGRAMS: Final = (
-    "_tools.admin.archive.program",
-    "_tools.admin.archive.restore_replica",
-    "_tools.admin.backup_job",
-    "_tools.admin.smoke",
-    "_tools.admin.voters",
-    "_lab.cluster.fault_injection",
-    "_lab.scenarios.job",
-    "_lab.workload.customer_job",
+    "admin.archive.program",
+    "admin.archive.restore_replica",
+    "admin.backup_job",
+    "admin.smoke",
+    "admin.voters",
+    "lab.cluster.fault_injection",
+    "lab.scenarios.job",
+    "lab.workload.customer_job",
 )
 
 
@@ -74,7 +74,7 @@ def needed(role: str) -> set[str]:
         open_ones = [name for name in modules if name.startswith("emporium.client")]
         open_ones += [f"emporium.{name}" for name in CLIENT_PROGRAMS]
     else:
-        open_ones = ["emporium._core.http.serve", STARTER, f"emporium._roles.{role}.wsgi"]
+        open_ones = ["emporium.http.serve", STARTER, f"emporium.roles.{role}.wsgi"]
         open_ones += [name for name in modules if name.endswith(f".routes_{role}")]
     open_ones.append("emporium.compat.importer")
     found: set[str] = set()
@@ -221,15 +221,15 @@ def test_a_cached_image_is_rebuilt_exactly_if_an_input_changes(tmp_path: Path) -
         (tmp_path / name).write_text(f"{(tmp_path / name).read_text('utf-8')}{line}\n", "utf-8")
 
     assert rebuilt() == rebuilt("another base") == set(ROLES)
-    append("services/emporium/_cli/main.py", "# in no image")
+    append("services/emporium/cli/main.py", "# in no image")
     assert rebuilt() == set()
-    append("services/emporium/_core/ops/__init__.py", "# in every image")
+    append("services/emporium/core/ops/__init__.py", "# in every image")
     assert rebuilt() == set(ROLES)
     append("requirements/runtime.txt", "another==1")
     assert rebuilt() == set(ROLES) - {"client"}
     append(source.DOCKERFILE, "EXPOSE 1")
     assert rebuilt() == {"client"}
-    package = tmp_path / "services/emporium/_roles/cache"
+    package = tmp_path / "services/emporium/roles/cache"
     for change in (
         (package / "one.py").touch,
         lambda: (package / "one.py").rename(package / "two.py"),

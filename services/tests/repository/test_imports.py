@@ -7,11 +7,11 @@ import sys
 
 import pytest
 
-from emporium._core.contracts.messages.events import Part
-from emporium._core.replication.wire import Record
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
 from emporium.compat.roots import current_path, is_released
+from emporium.core.contracts.messages.events import Part
+from emporium.core.replication.wire import Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
@@ -24,7 +24,7 @@ ENTRY_POINTS = re.compile(
 # These programs also run against earlier releases, or test the released paths.
 USE_RELEASED_PATHS = {
     "charts/emporium/files/archive_token.py",
-    "services/emporium/_tools/admin/backup/in_pod.py",
+    "services/emporium/admin/backup/in_pod.py",
     "services/tests/fixtures/record_layouts.py",
     "services/tests/integration/programs/first_release.py",
     "services/tests/support/processes/route_transcript.py",

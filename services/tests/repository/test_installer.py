@@ -20,7 +20,7 @@ from emporium_images._install import helm, obstacles
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import Target
 
-from emporium._core.ops.config import settings
+from emporium.core.ops.config import settings
 from emporium_tools.errors import ToolError
 
 TAG = "0.5.0-abc"
@@ -685,7 +685,7 @@ def test_the_tag_follows_the_content_of_the_images(tmp_path, monkeypatch):
     shutil.copy(source.ROOT / "pyproject.toml", tmp_path)
     monkeypatch.setattr(source, "ROOT", tmp_path)
     tags = []
-    for package, text in (("_roles/order", "1"), ("_cli", "1"), ("_roles/order", "2")):
+    for package, text in (("roles/order", "1"), ("cli", "1"), ("roles/order", "2")):
         directory = tmp_path / "services/emporium" / package
         directory.mkdir(parents=True, exist_ok=True)
         (directory / "code.py").write_text(text)

@@ -9,7 +9,7 @@ import install
 import pytest
 from emporium_images._install import scenario_job
 
-from emporium._lab.report import results
+from emporium.lab.report import results
 from tests.repository.test_installer import DRY_RUN, Tools, tools
 
 __all__ = ["tools"]

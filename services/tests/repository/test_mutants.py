@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.replication.membership.voters import majority
+from emporium.core.replication.membership.voters import majority
 from tests.mutants import accepted, command
 from tests.mutants.command import CAUGHT, ENDLESS, in_child, limit_time
 from tests.mutants.measures import measures_of
@@ -75,8 +75,8 @@ def test_a_key_does_not_depend_on_the_place(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("file", "function"),
     [
-        ("_core/replication/membership/voters.py", "majority"),
-        ("_core/replication/state.py", "ReplicaState.transferring"),
+        ("core/replication/membership/voters.py", "majority"),
+        ("core/replication/state.py", "ReplicaState.transferring"),
     ],
 )
 def test_a_planted_fault_changes_loaded_code(file: str, function: str) -> None:
@@ -129,7 +129,7 @@ def test_a_fault_that_waits_for_ever_is_caught(monkeypatch: pytest.MonkeyPatch) 
 
 def test_a_fault_meets_the_witnesses_that_run_its_statement() -> None:
     """A witness that only calls `majority` has nothing to say about other functions."""
-    file = "_core/replication/membership/voters.py"
+    file = "core/replication/membership/voters.py"
     mutants = mutants_of(SERVICES / "emporium" / file, file)[1]
 
     def reached() -> int:

@@ -1,15 +1,15 @@
 """Texts that are part of the protocol, because released processes both send and match them."""
 
-from emporium._core.contracts.messages.archive import ROLLED_BACK
-from emporium._core.contracts.messages.bugs import CANNOT_APPLY, REQUEST_FAILED
-from emporium._core.contracts.messages.level_preparation import UNFINISHED
-from emporium._core.contracts.messages.missing_orders import ORDERS_MISSING
-from emporium._core.contracts.messages.no_route import NO_ROUTE
-from emporium._core.contracts.messages.replica_gauges import COPYING_LEDGER
-from emporium._core.http.web.private_store import SignInRequired
-from emporium._core.ops.errors import Corrupt, DiskFull, JournalError
-from emporium._core.replication.feature_levels import unsupported
-from emporium._core.storage.failing_journal import SIMULATED
+from emporium.core.contracts.messages.archive import ROLLED_BACK
+from emporium.core.contracts.messages.bugs import CANNOT_APPLY, REQUEST_FAILED
+from emporium.core.contracts.messages.level_preparation import UNFINISHED
+from emporium.core.contracts.messages.missing_orders import ORDERS_MISSING
+from emporium.core.contracts.messages.no_route import NO_ROUTE
+from emporium.core.contracts.messages.replica_gauges import COPYING_LEDGER
+from emporium.core.http.web.private_store import SignInRequired
+from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
+from emporium.core.replication.feature_levels import unsupported
+from emporium.core.storage.failing_journal import SIMULATED
 
 
 def test_texts_in_responses_are_as_released():

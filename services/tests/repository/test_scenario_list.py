@@ -3,8 +3,8 @@
 import re
 import tomllib
 
-from emporium._lab.cluster.port import CUT, KILL, SLOW_DISK
-from emporium._lab.scenarios import job, runner
+from emporium.lab.cluster.port import CUT, KILL, SLOW_DISK
+from emporium.lab.scenarios import job, runner
 from tests.support.repository import ROOT
 
 ROW = re.compile(r"(?m)^\| (\d+) \| `([\w-]+)` \|.*\| (\w+) \| `?([\w-]+)`? \|$")

@@ -2,8 +2,8 @@
 
 import re
 
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.store_variable import STORE_VARIABLE
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.store_variable import STORE_VARIABLE
 from tests.support import chart, repository
 from tests.support.repository import SERVICES, refuse, shown
 
@@ -30,7 +30,7 @@ def test_every_setting_that_is_named_exists() -> None:
             if not path.is_relative_to(SERVICES / "tests")  # which name wrong ones on purpose
             for name in settings_named(text) - settings.NAMES - {STORE_VARIABLE}
         ),
-        "No such setting (services/emporium/_core/ops/config/settings.py has them all):",
+        "No such setting (services/emporium/core/ops/config/settings.py has them all):",
     )
 
 

@@ -28,14 +28,14 @@ class Given(Module):
 
 def given() -> Module:
     """The module `catalog/rule.py`, which exists only here."""
-    return Given(SERVICES / "emporium/_roles/catalog" / "rule.py")
+    return Given(SERVICES / "emporium/roles/catalog" / "rule.py")
 
 
 def test_a_module_knows_its_name_and_room() -> None:
     """Both follow from its path."""
-    assert given().name == "emporium._roles.catalog.rule"
+    assert given().name == "emporium.roles.catalog.rule"
     assert given().part == "catalog"
-    assert Module(SERVICES / "emporium/_cli/__init__.py").name == "emporium._cli"
+    assert Module(SERVICES / "emporium/cli/__init__.py").name == "emporium.cli"
     assert Module(SERVICES / "tests" / "conftest.py").part == ""
 
 
@@ -46,10 +46,10 @@ def test_imports_are_full_names() -> None:
         "os.path",
         "datetime",
         "datetime.datetime",
-        "emporium._roles.catalog",
-        "emporium._roles.catalog.wire",
-        "emporium._roles.ops",
-        "emporium._roles.ops.errors",
+        "emporium.roles.catalog",
+        "emporium.roles.catalog.wire",
+        "emporium.roles.ops",
+        "emporium.roles.ops.errors",
     ]
 
 

@@ -6,7 +6,7 @@ from collections import Counter
 from tests.support.repository import PACKAGE, SERVICES, modules, package_modules, refuse, shown
 
 MAX_MODULES = 30
-ROOTS = ("_roles", "_core", "_tools", "_lab", "_cli", "compat")
+ROOTS = ("roles", "core", "_tools", "lab", "cli", "compat")
 
 
 def test_no_directory_has_more_than_30_modules():

@@ -6,10 +6,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
-from emporium._core.contracts.health.leaders import NO_REPLICA
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.cache_requests import item_key, topic_key
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.health.leaders import NO_REPLICA
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.cache_requests import item_key, topic_key
+from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -21,8 +21,8 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium._core.contracts.messages.offers import ReadOffers
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.offers import ReadOffers
+from emporium.core.contracts.messages.order_requests import (
     FindPurchase,
     OrderFound,
     OrderMissing,
@@ -33,10 +33,10 @@ from emporium._core.contracts.messages.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium._core.ops import errors
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.frontend.routing.tries import MOST_TRIES, Tries
-from emporium._roles.frontend.routing.view import ClusterChange, ObservedLeader
+from emporium.core.ops import errors
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.frontend.routing.tries import MOST_TRIES, Tries
+from emporium.roles.frontend.routing.view import ClusterChange, ObservedLeader
 from tests.simulation.holders import Cache, CacheClient, Process
 
 if TYPE_CHECKING:

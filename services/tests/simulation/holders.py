@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.contracts.health.leaders import NO_REPLICA
-from emporium._core.contracts.messages.catalog_requests import ItemFound, ItemList
-from emporium._core.contracts.messages.offers import Offers, ReadOffers, cached_offers
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._roles.frontend.routing.sale_clock import SaleClock
-from emporium._roles.frontend.routing.view import ClusterChange, ClusterView
+from emporium.core.contracts.health.leaders import NO_REPLICA
+from emporium.core.contracts.messages.catalog_requests import ItemFound, ItemList
+from emporium.core.contracts.messages.offers import Offers, ReadOffers, cached_offers
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.roles.frontend.routing.sale_clock import SaleClock
+from emporium.roles.frontend.routing.view import ClusterChange, ClusterView
 from tests.simulation.clock import DriftingClock
 from tests.simulation.plan import rate_of_clock
 from tests.simulation.world import World

@@ -3,7 +3,7 @@ sell steadily, and elections must end. Durations are in failure timeouts."""
 
 from __future__ import annotations
 
-from emporium._core.contracts.messages.order_requests import OrderRecorded, Purchase
+from emporium.core.contracts.messages.order_requests import OrderRecorded, Purchase
 from tests.simulation.lasting_faults import LastingFaults
 from tests.simulation.world import SimulationFailure
 

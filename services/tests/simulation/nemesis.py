@@ -13,9 +13,9 @@ import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.ops.errors import DiskFull, JournalError
-from emporium._core.replication import effects as fx
-from emporium._core.replication.messages import ChangeVoters, ChooseLeader
+from emporium.core.ops.errors import DiskFull, JournalError
+from emporium.core.replication import effects as fx
+from emporium.core.replication.messages import ChangeVoters, ChooseLeader
 from tests.simulation.replica import FailedSync, Replica
 from tests.simulation.rollbacks import Rollback
 from tests.simulation.spares import SMALL, Spares

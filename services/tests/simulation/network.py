@@ -11,7 +11,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
-from emporium._core.replication.heartbeats.vital_signs import Vitals
+from emporium.core.replication.heartbeats.vital_signs import Vitals
 from tests.simulation.world import World
 
 Direction = tuple[str, str]

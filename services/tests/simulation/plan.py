@@ -7,10 +7,10 @@ import json
 from dataclasses import dataclass, field
 from random import Random
 
-from emporium._core.contracts.messages.events import EVENTS_LEVEL
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.catalog.items.restocker import RestockPlan
-from emporium._roles.order.known_orders import answers_when_sold
+from emporium.core.contracts.messages.events import EVENTS_LEVEL
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.catalog.items.restocker import RestockPlan
+from emporium.roles.order.known_orders import answers_when_sold
 
 ITEMS = (("1", "systems", 500), ("2", "systems", 6), ("3", "novels", 30))
 """(item, topic, initial stock): one that never runs out, one scarce, one in between."""

@@ -14,27 +14,27 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec import structs
 
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.net.audience import needs_heartbeat
-from emporium._core.node.driver import REPEATING_TIMEOUTS
-from emporium._core.node.node import Node
-from emporium._core.ops.errors import JournalError
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication import wire
-from emporium._core.replication.core import Core
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.log.halting import UNTRUSTED_JOURNAL, Halt
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.state import ReplicaState
-from emporium._core.storage.data_folder import AMNESIAC
-from emporium._core.storage.memory_journal import MemoryJournal, open_memory
-from emporium._roles.catalog.idempotency.refusals import COST_BYTES
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.net.audience import needs_heartbeat
+from emporium.core.node.driver import REPEATING_TIMEOUTS
+from emporium.core.node.node import Node
+from emporium.core.ops.errors import JournalError
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication import wire
+from emporium.core.replication.core import Core
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.log.halting import UNTRUSTED_JOURNAL, Halt
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.state import ReplicaState
+from emporium.core.storage.data_folder import AMNESIAC
+from emporium.core.storage.memory_journal import MemoryJournal, open_memory
+from emporium.roles.catalog.idempotency.refusals import COST_BYTES
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.simulation.clock import DriftingClock
 from tests.simulation.plan import rate_of_clock
 from tests.simulation.world import SimulationFailure

@@ -2,8 +2,8 @@
 
 from random import Random
 
-from emporium._core.net.connection_manager import CONNECTS_TO
-from emporium._core.replication import effects as fx
+from emporium.core.net.connection_manager import CONNECTS_TO
+from emporium.core.replication import effects as fx
 
 NODES = 3
 MIN_READY_MS = 2_000.0

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from unittest import mock
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.election.policies import policy_of
-from emporium._lab.checkers.history import Operation
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.election.policies import policy_of
+from emporium.lab.checkers.history import Operation
 from tests.simulation import liveness, verdict
 from tests.simulation.clients.clients import Attempt, Client
 from tests.simulation.clients.conference import Attendee
@@ -35,18 +35,18 @@ from tests.simulation.world import SimulationFailure, World
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from emporium._core.ops.errors import JournalError
+    from emporium.core.ops.errors import JournalError
 
 BOOTSTRAP_MS = 60.0
 SMALL_LIMITS = {
-    "emporium._core.contracts.rules.shop_limits.MAX_OPEN_HOLDS": 4,
-    "emporium._roles.catalog.orders.expirer._ENTRY_LINES": 2,
-    "emporium._roles.catalog.orders.holds.PAGE_ORDERS": 4,
-    "emporium._roles.catalog.items.item_writes.ROW_CHARACTERS": 1,
-    "emporium._roles.catalog.orders.ordering.MAX_EXPIRED_HOLDS": 1,
-    "emporium._core.ledger.event_feed.PAGE_ROWS": 5,
-    "emporium._core.ledger.order_book.CACHED_UNITS": 2,
-    "emporium._core.ledger.order_book.PAGE_BYTES": 1_500,
+    "emporium.core.contracts.rules.shop_limits.MAX_OPEN_HOLDS": 4,
+    "emporium.roles.catalog.orders.expirer._ENTRY_LINES": 2,
+    "emporium.roles.catalog.orders.holds.PAGE_ORDERS": 4,
+    "emporium.roles.catalog.items.item_writes.ROW_CHARACTERS": 1,
+    "emporium.roles.catalog.orders.ordering.MAX_EXPIRED_HOLDS": 1,
+    "emporium.core.ledger.event_feed.PAGE_ROWS": 5,
+    "emporium.core.ledger.order_book.CACHED_UNITS": 2,
+    "emporium.core.ledger.order_book.PAGE_BYTES": 1_500,
 }
 """Limits that a short run would otherwise never reach."""
 
@@ -178,7 +178,7 @@ def run_seed(
                 stack.enter_context(mock.patch(name, value))
             if plan.conference and seed % 2:  # so that requests meet overdue holds
                 stack.enter_context(
-                    mock.patch("emporium._roles.catalog.orders.expirer.MIN_INTERVAL_MS", 300.0)
+                    mock.patch("emporium.roles.catalog.orders.expirer.MIN_INTERVAL_MS", 300.0)
                 )
             _run(store, script)
     except SimulationFailure as error:

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from emporium._core.contracts.messages.catalog_requests import BUY, QueryTopic
-from emporium._core.contracts.messages.events import EXPIRED, ItemBatch
-from emporium._core.contracts.messages.shop_requests import ListOrders, ReadFeed
-from emporium._core.contracts.rules import shop_limits
-from emporium._core.contracts.rules.extended import attributes_of
-from emporium._core.contracts.rules.limits import LINEARIZABLE
-from emporium._lab.checkers import shop
-from emporium._lab.checkers.shop_history import Event, Page, SeenOrder
-from emporium._lab.checkers.shop_model import ShopModel
+from emporium.core.contracts.messages.catalog_requests import BUY, QueryTopic
+from emporium.core.contracts.messages.events import EXPIRED, ItemBatch
+from emporium.core.contracts.messages.shop_requests import ListOrders, ReadFeed
+from emporium.core.contracts.rules import shop_limits
+from emporium.core.contracts.rules.extended import attributes_of
+from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.lab.checkers import shop
+from emporium.lab.checkers.shop_history import Event, Page, SeenOrder
+from emporium.lab.checkers.shop_model import ShopModel
 from tests.simulation.clients.shop_recorder import events_of
 from tests.simulation.clients.shoppers import answered
 from tests.simulation.plan import ITEMS

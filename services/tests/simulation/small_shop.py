@@ -1,6 +1,6 @@
 """A simulated store with the default timings, for tests of single faults."""
 
-from emporium._core.replication.feature_levels import levels
+from emporium.core.replication.feature_levels import levels
 from tests.simulation.liveness import Customer
 from tests.simulation.plan import Plan
 from tests.simulation.run import Store

@@ -3,9 +3,9 @@ holds but no sale windows."""
 
 import pytest
 
-from emporium._core.contracts.messages.clock import ResetClock
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.catalog.replica import clock_reset
+from emporium.core.contracts.messages.clock import ResetClock
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.catalog.replica import clock_reset
 from tests.simulation import verdict, watch
 from tests.simulation.plan import base_plan_of
 from tests.simulation.run import run_seed

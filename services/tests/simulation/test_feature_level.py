@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium._core.replication.feature_levels import levels
+from emporium.core.replication.feature_levels import levels
 from tests.simulation.plan import plan_of
 from tests.simulation.run import run_seed
 from tests.support.sampling import sampled

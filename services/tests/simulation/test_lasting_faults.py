@@ -4,9 +4,9 @@ import itertools
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import ItemFound
-from emporium._core.replication.messages import ChooseLeader
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import ItemFound
+from emporium.core.replication.messages import ChooseLeader
 from tests.simulation.plan import MODES
 from tests.simulation.small_shop import Shop
 

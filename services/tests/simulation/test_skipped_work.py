@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 
-from emporium._core.replication.core import Core
+from emporium.core.replication.core import Core
 from tests.simulation.run import run_seed
 from tests.support.sampling import sampled
 

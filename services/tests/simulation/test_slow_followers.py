@@ -5,8 +5,8 @@ from itertools import count
 
 import pytest
 
-from emporium._core.contracts.messages.order_requests import OrderRecorded, Purchase
-from emporium._core.replication.log.replicator import IN_FLIGHT
+from emporium.core.contracts.messages.order_requests import OrderRecorded, Purchase
+from emporium.core.replication.log.replicator import IN_FLIGHT
 from tests.simulation import plan
 from tests.simulation.small_shop import Shop
 

@@ -5,21 +5,21 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.contracts.messages.catalog_requests import Sale
-from emporium._core.contracts.messages.events import HELD
-from emporium._core.contracts.messages.order_requests import (
+from emporium.admin.inspect.digests import AutomaticRestock, Digest
+from emporium.admin.inspect.findings import Finding
+from emporium.client.orders import Line, Order
+from emporium.core.contracts.messages.catalog_requests import Sale
+from emporium.core.contracts.messages.events import HELD
+from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseRefused,
 )
-from emporium._core.contracts.rules.used_items import used_lines
-from emporium._core.ledger.order_book import OrderBook
-from emporium._core.ledger.records import order_change_of, order_of
-from emporium._core.replication.settings import DRIFT
-from emporium._lab.checkers import conservation, linearizability
-from emporium._tools.admin.inspect.digests import AutomaticRestock, Digest
-from emporium._tools.admin.inspect.findings import Finding
-from emporium.client.orders import Line, Order
+from emporium.core.contracts.rules.used_items import used_lines
+from emporium.core.ledger.order_book import OrderBook
+from emporium.core.ledger.records import order_change_of, order_of
+from emporium.core.replication.settings import DRIFT
+from emporium.lab.checkers import conservation, linearizability
 from tests.simulation.clients.venue import ROOMS
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS

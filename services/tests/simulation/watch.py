@@ -23,16 +23,16 @@ import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     LedgerMismatch,
     TakeDecided,
     TakeFenced,
 )
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.settings import DRIFT
-from emporium._core.replication.state import ReplicaState
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.settings import DRIFT
+from emporium.core.replication.state import ReplicaState
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.world import SimulationFailure, World
 

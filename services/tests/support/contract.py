@@ -12,8 +12,8 @@ from jsonschema import Draft202012Validator
 from werkzeug.exceptions import HTTPException
 from werkzeug.test import TestResponse
 
-from emporium._roles.editions import find_edition
-from emporium._roles.frontend.api.openapi import document as openapi
+from emporium.editions import find_edition
+from emporium.roles.frontend.api.openapi import document as openapi
 
 Document = dict[str, Any]
 EVERYWHERE = {"Content-Type", "Content-Length", "Cache-Control", "Server-Timing", "Cache-Status"}

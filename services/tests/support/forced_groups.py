@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from emporium._cli import main as cli
-from emporium._cli.commands.maintenance.group import ACCEPT
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._tools.local.folder import StoreFolder
+from emporium.cli import main as cli
+from emporium.cli.commands.maintenance.group import ACCEPT
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.store_journals import state_at_start
 
 

@@ -9,11 +9,11 @@ import random
 from gunicorn.http.errors import ParseException
 from gunicorn.http.parser import RequestParser
 
-from emporium._core.http import serve
-from emporium._core.http.server.malformed import RequestRefused
-from emporium._core.ops.config.settings import read
 from emporium.compat.malformed import parse_head
 from emporium.compat.request_buffer import BufferState, RequestBuffer
+from emporium.core.http.server.malformed import RequestRefused
+from emporium.core.ops.config.settings import read
+from emporium.http import serve
 from tests.support.in_memory.loop_server import Server
 
 LONGEST_BODY = 64

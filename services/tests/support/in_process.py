@@ -3,7 +3,7 @@
 import io
 from contextlib import redirect_stdout
 
-from emporium._cli import main as cli
+from emporium.cli import main as cli
 
 
 def run_here(*words: str) -> str:

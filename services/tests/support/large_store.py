@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 
-from emporium._core.contracts.messages.catalog_requests import BUY, Sale
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.ledger.sales import next_chain, row_for_new_group
-from emporium._core.replication import wire
-from emporium._core.storage.backup import Backup
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.admin.backup.store_backup import StoreBackup
+from emporium.admin.backup.store_backup import StoreBackup
+from emporium.core.contracts.messages.catalog_requests import BUY, Sale
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.ledger.sales import next_chain, row_for_new_group
+from emporium.core.replication import wire
+from emporium.core.storage.backup import Backup
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.state_machine import OrderState
 
 ITEM = "4"
 STOCK = 1_000_000

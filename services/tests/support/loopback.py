@@ -7,11 +7,11 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer
-from emporium._core.net.internal_server import InternalServer
-from emporium._core.net.streams import Credentials, Stream, credentials_of
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer
+from emporium.core.net.internal_server import InternalServer
+from emporium.core.net.streams import Credentials, Stream, credentials_of
 
 SECRET = "a secret of enough letters"
 CATALOG, FRONTEND = Peer("catalog", 0), Peer("frontend", 0)

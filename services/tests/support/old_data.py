@@ -10,10 +10,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from emporium._core.migrations.replica_directory import Migration
-from emporium._core.storage.data_folder import DataFolder
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.migrations.replica_directory import Migration
+from emporium.core.storage.data_folder import DataFolder
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.state_machine import OrderState
 
 FIXTURES = Path(__file__).parents[1] / "fixtures"
 MACHINES = {"catalog": CatalogState, "order": OrderState}

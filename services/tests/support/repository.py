@@ -22,7 +22,7 @@ SKIPPED: Final = frozenset(
     " __pycache__ build data dist node_modules output".split()
 )
 # ... but these are ours in spite of their names.
-KEPT: Final = frozenset({SERVICES / PACKAGE / "_roles/editions/bookstore/data"})
+KEPT: Final = frozenset({SERVICES / PACKAGE / "editions/bookstore/data"})
 BINARY: Final = frozenset({".png", ".jpg", ".gif", ".ico", ".tgz", ".gz", ".db", ".pdf", ".lock"})
 
 
@@ -105,7 +105,7 @@ class Module:
         package, *below = self.name.split(".")
         if package != PACKAGE or not below:
             return ""
-        return below[1] if below[0] in {"_core", "_roles", "_tools"} and below[1:] else below[0]
+        return below[1] if below[0] in {"core", "roles", "_tools"} and below[1:] else below[0]
 
     @property
     def file(self) -> str:

@@ -9,10 +9,10 @@ import io
 import random
 from collections import Counter
 
-from emporium._roles.editions.item_files import reader
-from emporium._tools.admin.importing.item_export import exported_pages
-from emporium._tools.admin.importing.item_import import ItemImport
-from emporium._tools.local.errors import LocalError
+from emporium.admin.importing.item_export import exported_pages
+from emporium.admin.importing.item_import import ItemImport
+from emporium.editions.item_files import reader
+from emporium.local.errors import LocalError
 
 ROOMS, TICKETS = ("large", "small", "007"), ("jazz", "rock", "folk")
 GOODS = "mug"  # it has a stock

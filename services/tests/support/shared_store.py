@@ -1,7 +1,7 @@
 """Lets the tests of a file share a store in any order."""
 
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import first_not_ready
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import first_not_ready
 from tests.support.waiting import eventually
 
 

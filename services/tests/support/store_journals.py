@@ -8,7 +8,8 @@ import sqlite3
 from dataclasses import dataclass
 from pathlib import Path
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.admin.inspect.replay import read_log, replay
+from emporium.core.contracts.messages.catalog_requests import (
     Register,
     RegisterOrders,
     Sale,
@@ -16,22 +17,21 @@ from emporium._core.contracts.messages.catalog_requests import (
     Take,
     TakeStock,
 )
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.log.log import chain_hash
-from emporium._core.replication.membership.bootstrap import bootstrap_entry
-from emporium._core.replication.messages import COMMAND, NOOP, Entry, Snapshot
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.journal import RESTORED_ROWS, Journal
-from emporium._core.storage.restore import placed_backup, restore_bootstrap
-from emporium._core.storage.row_table import RowsOfFile
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._roles.editions import find_edition
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.admin.inspect.replay import read_log, replay
-from emporium._tools.local.folder import StoreFolder, write_json
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.log.log import chain_hash
+from emporium.core.replication.membership.bootstrap import bootstrap_entry
+from emporium.core.replication.messages import COMMAND, NOOP, Entry, Snapshot
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.journal import RESTORED_ROWS, Journal
+from emporium.core.storage.restore import placed_backup, restore_bootstrap
+from emporium.core.storage.row_table import RowsOfFile
+from emporium.editions import find_edition
+from emporium.local.folder import StoreFolder, write_json
+from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.order.state_machine import OrderState
 
 STAMP = 1_700_000_000_000
 VOTERS = {0: "a", 1: "b", 2: "c"}

@@ -10,15 +10,15 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, RejectedError
-from emporium._core.contracts.rules.attributes import OrderAttributes
-from emporium._core.contracts.rules.extended import extended
-from emporium._core.http.web.access import Scope
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._roles.editions.files import FileError, items_as_lines, parse_items
-from emporium._roles.frontend.api.routes.order_access import Viewer
-from emporium._tools.admin.inspect.replay import read_log
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.inspect.replay import read_log
+from emporium.core.contracts.rules.attributes import OrderAttributes
+from emporium.core.contracts.rules.extended import extended
+from emporium.core.http.web.access import Scope
+from emporium.core.replication.feature_levels import levels
+from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.frontend.api.routes.order_access import Viewer
 from tests.support.in_memory.cart_frontend import CART
 from tests.support.in_process import run_here
 from tests.support.old_data import unpack

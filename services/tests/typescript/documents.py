@@ -4,8 +4,8 @@ import json
 import sys
 from pathlib import Path
 
-from emporium._roles.editions import OURS, find_edition
-from emporium._roles.frontend.api.openapi import document
+from emporium.editions import OURS, find_edition
+from emporium.roles.frontend.api.openapi import document
 
 directory, apis = Path(sys.argv[1]), {}
 for name in OURS:

@@ -7,8 +7,8 @@ from abc import ABC, abstractmethod
 import pytest
 from msgspec import inspect
 
-from emporium._core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
-from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
+from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 
 ROOMS = ("hall", "annex")
 NEIGHBOR = "neighbor"

@@ -6,9 +6,9 @@ import io
 from contextlib import redirect_stderr, redirect_stdout
 
 from emporium import AsyncClient, RejectedError
-from emporium._cli import main as cli
-from emporium._core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
-from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
+from emporium.cli import main as cli
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
+from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
 from tests.ways_in.matrix import ITEMS, NEIGHBOR, NotWrittenError, Way
 
 LABELS = {each.name: each.label for each in ITEM_ATTRIBUTES} | {

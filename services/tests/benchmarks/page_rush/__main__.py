@@ -8,13 +8,13 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from emporium._lab.bench.rush import rush
-from emporium._lab.bench.systems_under_test import machine_line
-from emporium._lab.cluster.port import DeadlinePassedError, FaultInjectionError
-from emporium._tools.admin.inspect.findings import Finding
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.interrupts import stop_signals_interrupt
+from emporium.admin.inspect.findings import Finding
 from emporium.client.http_client import StoreError
+from emporium.lab.bench.rush import rush
+from emporium.lab.bench.systems_under_test import machine_line
+from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
+from emporium.local.errors import LocalError
+from emporium.local.interrupts import stop_signals_interrupt
 from tests.benchmarks.page_rush import sale
 from tests.benchmarks.page_rush.servers import NGINX
 from tests.benchmarks.page_rush.visitors import Arrivals

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from emporium._core.contracts.messages.events import CONFIRMED
-from emporium._tools.admin.inspect.findings import Finding
+from emporium.admin.inspect.findings import Finding
 from emporium.client.http_client import Order
+from emporium.core.contracts.messages.events import CONFIRMED
 from tests.benchmarks.page_rush.visitors import Buyer
 
 PROMPT_S: Final = 2

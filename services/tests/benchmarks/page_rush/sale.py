@@ -8,20 +8,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from emporium._core.ops.config.token_files import token_to_send
-from emporium._lab.bench.cpu_time import tree_ms
-from emporium._lab.bench.faults.lasting_faults import wait_for_failback
-from emporium._lab.bench.rush.rush import other_items
-from emporium._lab.bench.rush.rush_checks import check_sale, finding
-from emporium._lab.bench.rush.rush_sale import KILL_AT, READ_S, Progress, Sale, require_open_files
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.crowd import LIMIT, TICKET, Size
-from emporium._lab.workload.latencies import percentile
-from emporium._tools.admin.inspect.findings import Finding
-from emporium._tools.local.layout import DEFAULT_COUNTS
-from emporium._tools.local.ports import free_base
+from emporium.admin.inspect.findings import Finding
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Client
+from emporium.core.ops.config.token_files import token_to_send
+from emporium.lab.bench.cpu_time import tree_ms
+from emporium.lab.bench.faults.lasting_faults import wait_for_failback
+from emporium.lab.bench.rush.rush import other_items
+from emporium.lab.bench.rush.rush_checks import check_sale, finding
+from emporium.lab.bench.rush.rush_sale import KILL_AT, READ_S, Progress, Sale, require_open_files
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.crowd import LIMIT, TICKET, Size
+from emporium.lab.workload.latencies import percentile
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.ports import free_base
 from tests.benchmarks.page_rush.checks import Objects, promptness, wrong_outcomes, wrong_payments
 from tests.benchmarks.page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
 from tests.benchmarks.page_rush.slow_stripe import create_app

@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
-from emporium._lab.bench.children import running, wait_until
-from emporium._lab.bench.systems_under_test import environment
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench.children import running, wait_until
+from emporium.lab.bench.systems_under_test import environment
+from emporium.local.errors import LocalError
 
 HOST: Final = "127.0.0.1"
 START_S: Final = 120.0

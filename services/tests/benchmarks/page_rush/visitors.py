@@ -24,11 +24,11 @@ from ipaddress import IPv4Address
 from typing import Final
 from urllib.parse import urlencode, urljoin, urlsplit
 
-from emporium._core.contracts.messages.events import HELD
-from emporium._lab.workload import crowd, event_loop
-from emporium._lab.workload.connection import LoadConnection, LoadRequest, LoadResponse
-from emporium._lab.workload.crowd import CANCEL, CHECKOUTS, CONFIRM, LIMIT, TICKET, Size
-from emporium._lab.workload.event_loop import Steps, sleep
+from emporium.core.contracts.messages.events import HELD
+from emporium.lab.workload import crowd, event_loop
+from emporium.lab.workload.connection import LoadConnection, LoadRequest, LoadResponse
+from emporium.lab.workload.crowd import CANCEL, CHECKOUTS, CONFIRM, LIMIT, TICKET, Size
+from emporium.lab.workload.event_loop import Steps, sleep
 
 FIRST_ADDRESS: Final = IPv4Address("127.1.0.1")
 HEADERS: Final = {"Accept-Encoding": "gzip"}

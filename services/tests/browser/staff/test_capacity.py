@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder
 from tests.browser.browsing import Browser, reaches, says
 from tests.browser.running_store import RunningStore
 from tests.browser.shopping import card, create

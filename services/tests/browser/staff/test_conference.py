@@ -12,7 +12,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import RunningStore
 from tests.browser.staff import staff

@@ -7,7 +7,7 @@ from typing import Any, get_args
 
 import pytest
 
-from emporium._core.contracts.preview.records import Kind
+from emporium.core.contracts.preview.records import Kind
 from tests.browser import test_ticket_shop
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import RunningStore

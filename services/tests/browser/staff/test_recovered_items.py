@@ -4,9 +4,9 @@ import contextlib
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._roles.catalog.items import item_writes
-from emporium._tools.local.folder import StoreFolder, write_json
+from emporium.cli import main as cli
+from emporium.local.folder import StoreFolder, write_json
+from emporium.roles.catalog.items import item_writes
 from tests.browser.browsing import says
 from tests.browser.running_store import RunningStore
 from tests.browser.staff.staff import agree, press

@@ -3,8 +3,8 @@
 import pytest
 
 from emporium import Client
-from emporium._core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
-from emporium._core.contracts.rules.attributes import ITEM_KINDS
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
+from emporium.core.contracts.rules.attributes import ITEM_KINDS
 from tests.browser.staff import test_staff
 from tests.browser.staff.staff import (
     READY,
@@ -21,7 +21,7 @@ from tests.ways_in.matrix import Matrix, NotWrittenError, Way, prepare
 from tests.ways_in.python_ways import text_of
 
 store = test_staff.store
-FIELDS = SERVICES / "emporium/_roles/frontend/ui/page/staff/item-fields.js"
+FIELDS = SERVICES / "emporium/roles/frontend/ui/page/staff/item-fields.js"
 REJECTED = 'form footer [data-state="rejected"]'
 
 

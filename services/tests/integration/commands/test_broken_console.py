@@ -8,10 +8,10 @@ import sys
 
 import pytest
 
-from emporium._cli.shared.console import Console
-from emporium._cli.up.lossy_output import MAX_WAITING, lossy_output
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.cli.shared.console import Console
+from emporium.cli.up.lossy_output import MAX_WAITING, lossy_output
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import READY, SERVICES, WITH_STAND_IN, config_text
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually

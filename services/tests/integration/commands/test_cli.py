@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.shared.stopping import DATA_STAYS
-from emporium._tools.local import processes
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.processes import ProcessKey
+from emporium.cli.shared.stopping import DATA_STAYS
+from emporium.local import processes
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.processes import ProcessKey
 from tests.support.processes.up_process import HOST, Up, config_text, processes_in, run_apart
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually

@@ -12,19 +12,19 @@ from typing import cast
 
 import pytest
 
-from emporium._cli.shared.options import chosen_names
-from emporium._core.ops.config.setting_kinds import Address
-from emporium._core.ops.errors import FaultRefused, NotServing
-from emporium._lab.control import Control, ControlServer
-from emporium._lab.workload.load_process import LoadProcess
-from emporium._roles.frontend.monitor.fault_watch import FaultWatch
-from emporium._roles.frontend.monitor.history import ObservedChange
-from emporium._roles.frontend.monitor.supervisor import SupervisorClient
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.event_file import add_event
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import DEFAULT_COUNTS, Endpoint, Plan, default_endpoints
+from emporium.cli.shared.options import chosen_names
+from emporium.core.ops.config.setting_kinds import Address
+from emporium.core.ops.errors import FaultRefused, NotServing
+from emporium.lab.control import Control, ControlServer
+from emporium.lab.workload.load_process import LoadProcess
+from emporium.local.errors import LocalError
+from emporium.local.event_file import add_event
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import DEFAULT_COUNTS, Endpoint, Plan, default_endpoints
+from emporium.roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.roles.frontend.monitor.history import ObservedChange
+from emporium.roles.frontend.monitor.supervisor import SupervisorClient
 from tests.support.waiting import eventually
 
 TOKEN = "an-operators-token"

@@ -13,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
-from emporium._cli.main import main
-from emporium._tools.local import ports
-from emporium._tools.local.layout import default_endpoints, port_offsets
-from emporium._tools.local.readiness import get_json
+from emporium.cli.main import main
+from emporium.local import ports
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.local.readiness import get_json
 from tests.support.fakes.collector import Collector
 from tests.support.processes.up_process import HOST, SERVICES, Up, config_text, run_apart
 from tests.support.waiting import eventually, never

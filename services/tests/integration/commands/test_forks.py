@@ -7,12 +7,12 @@ import sys
 import psutil
 import pytest
 
-from emporium._lab.cluster.local import temporary_plan
-from emporium._tools.local import forks, processes
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import SERVE, Launcher
-from emporium._tools.local.readiness import wait_until_answers
+from emporium.lab.cluster.local import temporary_plan
+from emporium.local import forks, processes
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import wait_until_answers
 from tests.support.processes.up_process import processes_in
 from tests.support.waiting import eventually
 
@@ -90,7 +90,7 @@ def test_a_fork_that_is_not_in_the_run_file_never_runs(prepare, monkeypatch):
         raise LocalError("No space left on device")
 
     store = prepare()
-    monkeypatch.setattr("emporium._tools.local.folder.write_private", full)
+    monkeypatch.setattr("emporium.local.folder.write_private", full)
     with pytest.raises(LocalError, match="No space"):
         store.start_all(fork=True)
     assert processes_in(store.folder.root) == []

@@ -10,9 +10,9 @@ import sys
 
 import pytest
 
-from emporium._cli.selection.release import running_pods
-from emporium._tools.admin.backup import pods
-from emporium._tools.local.errors import LocalError
+from emporium.admin.backup import pods
+from emporium.cli.selection.release import running_pods
+from emporium.local.errors import LocalError
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.fakes.fake_server import json_response, serve
 from tests.support.repository import ROOT

@@ -18,15 +18,15 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium._cli.shared.console import Console
-from emporium._cli.up.supervisor import Supervisor
-from emporium._tools.local import ports, processes
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_json
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Plan, default_endpoints, next_endpoint, port_offsets
-from emporium._tools.local.processes import ProcessKey
-from emporium._tools.local.readiness import first_not_ready, wait_until_answers, wait_until_serves
+from emporium.cli.shared.console import Console
+from emporium.cli.up.supervisor import Supervisor
+from emporium.local import ports, processes
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_json
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Plan, default_endpoints, next_endpoint, port_offsets
+from emporium.local.processes import ProcessKey
+from emporium.local.readiness import first_not_ready, wait_until_answers, wait_until_serves
 from tests.support.processes.up_process import processes_in
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
@@ -358,7 +358,7 @@ def test_every_running_process_is_in_the_run_file(
     """On a full disk `start` fails and no process runs; with free space it works."""
     before = launcher.kill("catalog-0")
     with monkeypatch.context() as patch:
-        patch.setattr("emporium._tools.local.folder.write_private", full)
+        patch.setattr("emporium.local.folder.write_private", full)
         with pytest.raises(LocalError, match="No space left"):
             launcher.start("catalog-0")
     assert launcher.keys()["catalog-0"] == before
@@ -374,7 +374,7 @@ def test_a_timeout_shows_the_log_of_the_process_that_isnt_ready(
 ) -> None:
     """The error has the end of the log, since the logs of an `up` that fails at its first start are
     removed."""
-    monkeypatch.setattr("emporium._tools.local.readiness.READ_TIMEOUT_S", 0.05)
+    monkeypatch.setattr("emporium.local.readiness.READ_TIMEOUT_S", 0.05)
     workers = [psutil.Process(pid) for pid in processes.group_members(launcher.pause("catalog-0"))]
     eventually(lambda: all(each.status() == psutil.STATUS_STOPPED for each in workers), "a pause")
     with pytest.raises(LocalError, match="catalog-0"):
@@ -396,7 +396,7 @@ def test_a_kill_works_on_a_full_disk(
     key = store.start("catalog-0")
     wait_until_serves(store, "catalog-0", DEADLINE_S)
     with monkeypatch.context() as patch:
-        patch.setattr("emporium._tools.local.folder.write_private", full)
+        patch.setattr("emporium.local.folder.write_private", full)
         with pytest.raises(LocalError, match=f"catalog-0 .*{number.name}.*No space") as caught:
             store.kill("catalog-0", number)
     assert "`emporium up`" in caught.value.hint
@@ -412,8 +412,8 @@ def unknown(launcher: Launcher) -> list[int]:
 
 STARTS_AND_DIES = """
 import os, sys
-from emporium._tools.local import launcher
-from emporium._tools.local.folder import StoreFolder
+from emporium.local import launcher
+from emporium.local.folder import StoreFolder
 found = launcher.Launcher.running(StoreFolder.at(sys.argv[1]))
 found._write = lambda changes: os.kill(os.getpid(), 9)
 found.start("catalog-0")

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster.local import temporary_plan
-from emporium._tools.local import launcher as launchers
-from emporium._tools.local import processes
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.lab.cluster.local import temporary_plan
+from emporium.local import launcher as launchers
+from emporium.local import processes
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually, never
 

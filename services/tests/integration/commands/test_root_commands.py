@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import HOST, Plan, default_endpoints, port_offsets
-from emporium._tools.local.ports import free_base
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
+from emporium.local.ports import free_base
 from tests.support.processes.faulty_store import FaultyStore
 from tests.support.processes.other_user import acting_as
 from tests.support.processes.up_process import SERVICES
@@ -27,8 +27,8 @@ pytestmark = [
 OWNER = 54_321
 WITHOUT_WAITING = """
 import sys
-from emporium._tools.admin.local_store import process_control
-from emporium._cli.main import main
+from emporium.admin.local_store import process_control
+from emporium.cli.main import main
 process_control.wait_until_serves = lambda *_: None
 sys.exit(main())
 """

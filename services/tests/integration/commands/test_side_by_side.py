@@ -11,8 +11,8 @@ from contextlib import ExitStack, contextmanager, suppress
 import pytest
 import requests
 
-from emporium._tools.local.layout import DEFAULT_COUNTS, HOST, port_offsets
-from emporium._tools.local.ports import free_base
+from emporium.local.layout import DEFAULT_COUNTS, HOST, port_offsets
+from emporium.local.ports import free_base
 from tests.support.processes.ticket_shop import EXAMPLES
 from tests.support.processes.up_process import Up, run_apart
 from tests.support.waiting import eventually

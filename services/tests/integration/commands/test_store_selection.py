@@ -17,17 +17,17 @@ import psutil
 import pytest
 import requests
 
-from emporium._cli.main import build_parser, main
-from emporium._cli.selection import advice
-from emporium._cli.selection.release import running_pods
-from emporium._cli.selection.store_client import add_store_options, operator_of
-from emporium._cli.selection.tunnel import Tunnel
-from emporium._cli.up.settings import ignored_settings
-from emporium._core.ops.config import settings
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.admin.backup.pods import Pods
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup.pods import Pods
+from emporium.cli.main import build_parser, main
+from emporium.cli.selection import advice
+from emporium.cli.selection.release import running_pods
+from emporium.cli.selection.store_client import add_store_options, operator_of
+from emporium.cli.selection.tunnel import Tunnel
+from emporium.cli.up.settings import ignored_settings
+from emporium.core.ops.config import settings
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually
 

@@ -41,7 +41,7 @@ import os, signal, sys
 signal.signal(signal.SIGINT, signal.default_int_handler)  # it may be ignored here
 class Moment:
     def find_spec(self, name, path, target=None):
-        if name == "emporium._cli.main":
+        if name == "emporium.cli.main":
             os.kill(os.getpid(), signal.SIGINT)
 from emporium.__main__ import main
 sys.meta_path.insert(0, Moment())  # ahead of the hook for released names

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import ClientLog, Store
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import ClientLog, Store
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local

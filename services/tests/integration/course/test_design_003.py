@@ -5,11 +5,11 @@ import json
 import pytest
 import requests
 
-from emporium._cli.main import main
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import status_of
+from emporium.cli.main import main
 from emporium.client.http_client import Client, StoreError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import status_of
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions import find_edition
+from emporium.editions import find_edition
+from emporium.lab.cluster.local import LocalCluster
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._roles.editions.design_names import NUMBERS
+from emporium.editions.design_names import NUMBERS
 from tests.support.documented_commands import repository_terminal
 from tests.support.repository import ROOT
 

@@ -15,11 +15,11 @@ from typing import Any
 import pytest
 import requests
 
-from emporium._roles.editions import find_edition
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Endpoint
-from emporium._tools.local.readiness import status_of
+from emporium.editions import find_edition
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.readiness import status_of
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
 

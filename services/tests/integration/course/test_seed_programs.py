@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._roles.editions import designs, find_edition
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.editions import designs, find_edition
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 from tests.support.sampling import sampled
 

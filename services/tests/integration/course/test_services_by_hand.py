@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._cli import main as cli
-from emporium._tools.local import ports
-from emporium._tools.local.layout import Endpoint, default_endpoints, port_offsets
+from emporium.cli import main as cli
+from emporium.local import ports
+from emporium.local.layout import Endpoint, default_endpoints, port_offsets
 from tests.support.processes.up_process import SERVICES
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.integration.roles.test_modes import BOUGHT
 from tests.support.in_process import run_here
 from tests.support.processes.up_process import Up, config_text, run_apart

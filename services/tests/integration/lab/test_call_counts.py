@@ -43,7 +43,7 @@ def test_a_function_of_one_commit_is_counted_in_its_roles(tmp_path):
     """The catalog's leader writes once for each lone order, and the frontend never."""
     package = tmp_path / "services/emporium"
     shutil.copytree(Path(emporium.__file__).parent, package, ignore=shutil.ignore_patterns("*.pyc"))
-    with (package / "_core/node/driver.py").open("a") as driver:
+    with (package / "core/node/driver.py").open("a") as driver:
         driver.write(MARKER)
     for command in ("init", "add .", "-c user.name=t -c user.email=t@example.com commit -m t"):
         subprocess.run(["git", *command.split()], cwd=tmp_path, capture_output=True, check=True)

@@ -10,10 +10,10 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from emporium._cli.main import main
-from emporium._lab.check_lab import processes
-from emporium._roles.editions import designs
-from emporium._tools.local.ports import free_base
+from emporium.cli.main import main
+from emporium.editions import designs
+from emporium.lab.check_lab import processes
+from emporium.local.ports import free_base
 from tests.support.documented_commands import is_seen, repository_terminal, steps
 from tests.support.processes.lab_variants import BREAKS_ON_DISK, DEAD_LEADER, LEAN, setting
 from tests.support.processes.student_store import (

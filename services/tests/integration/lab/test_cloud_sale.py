@@ -7,11 +7,11 @@ from functools import partial
 
 import pytest
 
-from emporium._lab.bench.cloud_disks import disks
-from emporium._lab.bench.cloud_sale import comparison, large_journal, systems
-from emporium._lab.bench.cloud_sale.workload import QUICK, RATE
-from emporium._lab.cluster.port import DeadlinePassedError
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench.cloud_disks import disks
+from emporium.lab.bench.cloud_sale import comparison, large_journal, systems
+from emporium.lab.bench.cloud_sale.workload import QUICK, RATE
+from emporium.lab.cluster.port import DeadlinePassedError
+from emporium.local.errors import LocalError
 
 
 @pytest.mark.acceptance

@@ -16,12 +16,12 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.commands.lab import demo
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local import forks
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import wait_until_answers
+from emporium.cli import main as cli
+from emporium.cli.commands.lab import demo
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local import forks
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import wait_until_answers
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 

@@ -14,12 +14,12 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium._cli.designs import steps
-from emporium._cli.designs.__main__ import run
-from emporium._cli.designs.plan import Design
-from emporium._cli.designs.steps import Step
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.course import cost_by_tier
+from emporium.cli.designs import steps
+from emporium.cli.designs.__main__ import run
+from emporium.cli.designs.plan import Design
+from emporium.cli.designs.steps import Step
+from emporium.cli.shared.console import Console
+from emporium.lab.bench.course import cost_by_tier
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 
@@ -48,7 +48,7 @@ def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch)
 
 def test_ctrl_c_leaves_no_process(tmp_path: Path) -> None:
     """A terminal signals only the foreground process group, which the store is not part of."""
-    command = [sys.executable, "-m", "emporium._cli.designs", "--output", str(tmp_path)]
+    command = [sys.executable, "-m", "emporium.cli.designs", "--output", str(tmp_path)]
     environment = os.environ | {"PYTHONPATH": str(SERVICES)}
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, text=True, env=environment, start_new_session=True

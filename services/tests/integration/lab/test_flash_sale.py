@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.scenarios import runner
-from emporium._tools.local.layout import DEFAULT_COUNTS
-from emporium._tools.local.modes import settings_of
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.scenarios import runner
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.modes import settings_of
 
 
 @pytest.mark.timeout(600)

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._tools.local.ports import free_base, is_free
+from emporium.cli.main import main
+from emporium.local.ports import free_base, is_free
 
 pytestmark = pytest.mark.local
 

@@ -13,17 +13,17 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._cli.commands.lab import bench, evaluate
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.bench import systems_under_test, wrk, wrk_workloads
-from emporium._lab.bench.course import cost_by_tier
-from emporium._lab.bench.faults import failover, lasting_faults
-from emporium._lab.bench.large_stores import archiving, mass_expiry, scale
-from emporium._lab.bench.load import connections, overload, throughput, viewers
-from emporium._lab.bench.load.throughput import Effort
-from emporium._lab.bench.profiling import call_counts, one_request, process_costs
-from emporium._lab.workload import generator
+from emporium.cli.commands.lab import bench, evaluate
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
+from emporium.lab.bench.course import cost_by_tier
+from emporium.lab.bench.faults import failover, lasting_faults
+from emporium.lab.bench.large_stores import archiving, mass_expiry, scale
+from emporium.lab.bench.load import connections, overload, throughput, viewers
+from emporium.lab.bench.load.throughput import Effort
+from emporium.lab.bench.profiling import call_counts, one_request, process_costs
+from emporium.lab.workload import generator
 from tests.support.shared_store import repaired
 
 pytestmark = pytest.mark.slow

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.lab.sweep import run_parameter_sweep
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.course import parameter_sweep
-from emporium._roles import editions
+from emporium import editions
+from emporium.cli.commands.lab.sweep import run_parameter_sweep
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.bench.course import parameter_sweep
 
 pytestmark = [pytest.mark.slow, pytest.mark.local]
 

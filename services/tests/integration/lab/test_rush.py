@@ -7,11 +7,11 @@ import json
 
 import pytest
 
-from emporium._cli.commands.lab import bench
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.rush import rush
-from emporium._lab.workload.crowd import Size
+from emporium.cli.commands.lab import bench
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.bench.rush import rush
+from emporium.lab.workload.crowd import Size
 
 pytestmark = [pytest.mark.local, pytest.mark.slow]
 

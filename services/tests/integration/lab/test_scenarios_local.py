@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from emporium import Client
-from emporium._cli.main import main
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.scenarios import kill_loop, runner
-from emporium._lab.scenarios.context import Options
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium._tools.local.layout import DEFAULT_COUNTS
-from emporium._tools.local.modes import settings_of
+from emporium.cli.main import main
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.scenarios import kill_loop, runner
+from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.modes import settings_of
 from tests.support.sampling import sampled
 
 # Beside the stores of other tests, 16 scenarios can take longer than the default limit.

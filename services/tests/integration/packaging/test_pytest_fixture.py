@@ -14,10 +14,9 @@ import pytest
 import requests
 
 from emporium import Client, Unknown
-from emporium._tools.local import processes
-from emporium._tools.local.errors import LocalError
-from emporium._tools.testing import shop
-from emporium.testing import TemporaryStore
+from emporium.local import processes
+from emporium.local.errors import LocalError
+from emporium.testing import TemporaryStore, shop
 from tests.support.repository import ROOT
 
 GUIDE = (ROOT / "docs/selling/testing.md").read_text("utf-8")
@@ -34,7 +33,7 @@ def backend(emporium_store):
 def start_pytest(directory, code, *arguments, **variables):
     """Run a user's test file, with temporary files in `directory`."""
     (directory / "test_user.py").write_text(code, "utf-8")
-    plugin = "emporium._tools.testing.plugin"
+    plugin = "emporium.testing.plugin"
     variables |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "TMPDIR": str(directory)}
     return subprocess.Popen(
         [sys.executable, "-m", "pytest", "-p", plugin, "-Werror", *arguments],
@@ -140,7 +139,7 @@ def test_a_bad_setting_is_named(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_a_hold_expires_without_a_fork_server(monkeypatch, request):
     """Only Linux has a fork server."""
-    monkeypatch.setattr("emporium._tools.local.forks.server_for", lambda *_: None)
+    monkeypatch.setattr("emporium.local.forks.server_for", lambda *_: None)
     hold = request.getfixturevalue("backend").place_order({"ticket": 1}, hold_seconds=2400)
     assert request.getfixturevalue("emporium_store").expire_hold(hold.number).state == "expired"
 
@@ -165,7 +164,7 @@ def test_other_test_runs_import_neither_server_nor_client(tmp_path):
 import sys
 def test():
     ours = {name for name in sys.modules if name.startswith("emporium.") and ".compat" not in name}
-    assert ours == {"emporium._tools", "emporium._tools.testing", "emporium._tools.testing.plugin"}
+    assert ours == {"emporium._tools", "emporium.testing", "emporium.testing.plugin"}
     assert not {"requests", "msgspec", "flask", "psutil"} & sys.modules.keys()
 """
     assert_passes(start_pytest(tmp_path, code))

@@ -16,24 +16,24 @@ import pytest
 import requests
 from msgspec.structs import replace
 
-from emporium._cli.main import build_parser, main
-from emporium._cli.shared.console import Console
-from emporium._core.contracts.messages.archive import ROWS_PATH
-from emporium._core.ops.telemetry.scrape import read_metrics
-from emporium._core.storage.data_folder import DataFolder
-from emporium._core.storage.restore import placed_backup
-from emporium._lab.cluster.local import LocalCluster, temporary_plan
-from emporium._tools.admin.archive import presence, program
-from emporium._tools.admin.archive import restore_replica as restore_replica_module
-from emporium._tools.admin.archive.bases import Retention
-from emporium._tools.admin.backup import store_backup
-from emporium._tools.admin.backup.object_store import StorageError, open_target
-from emporium._tools.local import processes
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_store
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import get_json, status_of
+from emporium.admin.archive import presence, program
+from emporium.admin.archive import restore_replica as restore_replica_module
+from emporium.admin.archive.bases import Retention
+from emporium.admin.backup import store_backup
+from emporium.admin.backup.object_store import StorageError, open_target
+from emporium.cli.main import build_parser, main
+from emporium.cli.shared.console import Console
 from emporium.client.addresses import direct_request
+from emporium.core.contracts.messages.archive import ROWS_PATH
+from emporium.core.ops.telemetry.scrape import read_metrics
+from emporium.core.storage.data_folder import DataFolder
+from emporium.core.storage.restore import placed_backup
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.local import processes
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_store
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import get_json, status_of
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.in_memory.wired_shop import cancel, confirm
 from tests.support.level_3 import call, expect_everything_kept, sender, use_everything
@@ -349,7 +349,7 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
 def test_status_and_down_do_not_import_the_archive():
     """The import would slow them down."""
     program = (
-        "import sys; from emporium._cli.commands.store import down, status; print(*sys.modules)"
+        "import sys; from emporium.cli.commands.store import down, status; print(*sys.modules)"
     )
     modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert restore_replica_module.__package__ not in modules

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._tools.local.folder import StoreFolder
+from emporium.cli import main as cli
+from emporium.local.folder import StoreFolder
 from tests.support import store_journals
 from tests.support.in_memory import store_history
 from tests.support.in_memory.store_history import History, write_disks

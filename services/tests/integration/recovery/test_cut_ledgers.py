@@ -5,28 +5,28 @@ from collections import Counter
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.admin.backup.object_store import open_target
+from emporium.admin.inspect.rules import broken_rules
+from emporium.admin.recovery.catalog_catch_up import records
+from emporium.admin.recovery.force_new import make_plan
+from emporium.cli import main as cli
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import (
     Register,
     RegisterOrders,
     TakeConflict,
 )
-from emporium._core.contracts.messages.events import RELEASED
-from emporium._core.contracts.messages.housekeeping import ExpireBatch
-from emporium._core.contracts.rules.extended import attributes_of, order_attributes
-from emporium._core.contracts.rules.used_items import uses_of
-from emporium._core.ledger import event_keys
-from emporium._core.replication import wire
-from emporium._core.replication.messages import SetLevel
-from emporium._roles.catalog.items import item_writes
-from emporium._roles.catalog.items.capacity import Capacity
-from emporium._roles.catalog.items.figures import figures_of
-from emporium._tools.admin.backup.object_store import open_target
-from emporium._tools.admin.inspect.rules import broken_rules
-from emporium._tools.admin.recovery.catalog_catch_up import records
-from emporium._tools.admin.recovery.force_new import make_plan
-from emporium._tools.local.folder import StoreFolder, read_store
+from emporium.core.contracts.messages.events import RELEASED
+from emporium.core.contracts.messages.housekeeping import ExpireBatch
+from emporium.core.contracts.rules.extended import attributes_of, order_attributes
+from emporium.core.contracts.rules.used_items import uses_of
+from emporium.core.ledger import event_keys
+from emporium.core.replication import wire
+from emporium.core.replication.messages import SetLevel
+from emporium.local.folder import StoreFolder, read_store
+from emporium.roles.catalog.items import item_writes
+from emporium.roles.catalog.items.capacity import Capacity
+from emporium.roles.catalog.items.figures import figures_of
 from tests.support.forced_groups import recovered
 from tests.support.in_memory import archived_shop
 from tests.support.in_memory.catalog_data import START

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.messages import NOOP
-from emporium._core.storage.backup import digest_of_body
-from emporium._core.storage.data_folder import FolderLock
-from emporium._core.storage.restore import placed_backup
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._tools.admin.backup.store_backup import read_store_backup, restore, write_store_backup
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup.store_backup import read_store_backup, restore, write_store_backup
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.messages import NOOP
+from emporium.core.storage.backup import digest_of_body
+from emporium.core.storage.data_folder import FolderLock
+from emporium.core.storage.restore import placed_backup
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.restarts import old_snapshot, whole
 from tests.support.large_store import large_backup
 from tests.support.store_journals import (

@@ -16,20 +16,20 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._core.ops.errors import JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.storage import restore
-from emporium._core.storage.backup import verify_journal
-from emporium._core.storage.journal import Journal
-from emporium._lab.workload.store import Store
-from emporium._tools.admin.backup import in_pod
-from emporium._tools.admin.backup.pods import unpack
-from emporium._tools.admin.backup.store_backup import write_store_backup
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_store, write_json
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Plan
+from emporium.admin.backup import in_pod
+from emporium.admin.backup.pods import unpack
+from emporium.admin.backup.store_backup import write_store_backup
+from emporium.cli import main as cli
+from emporium.core.ops.errors import JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.storage import restore
+from emporium.core.storage.backup import verify_journal
+from emporium.core.storage.journal import Journal
+from emporium.lab.workload.store import Store
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_store, write_json
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Plan
 from tests.integration.roles.test_journal_faults import grow, mounted, tmpfs
 from tests.support.in_memory.journal_history import History, open_folder
 from tests.support.large_store import large_backup
@@ -197,7 +197,7 @@ def test_missing_permission_is_named(folder, run, pattern):
 
 WRITER = """
 import pathlib, sys
-from emporium._core.storage.journal import Journal
+from emporium.core.storage.journal import Journal
 from tests.support.in_memory.journal_history import History
 journal = Journal(pathlib.Path(sys.argv[1]))
 journal.open()

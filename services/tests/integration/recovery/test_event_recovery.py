@@ -8,11 +8,11 @@ from unittest.mock import ANY
 import pytest
 
 from emporium import Client, RejectedError
-from emporium._cli.main import main
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.admin.inspect.replay import has_sales
-from emporium._tools.local.folder import write_json
-from emporium._tools.local.readiness import status_of, wait_until_answers
+from emporium.admin.inspect.replay import has_sales
+from emporium.cli.main import main
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
+from emporium.local.readiness import status_of, wait_until_answers
 from tests.support import level_3
 from tests.support.in_process import run_here
 

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.health.stopped_groups import StoppedGroups
-from emporium._core.contracts.messages.bugs import EntryFailed
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.admin import backup_job
-from emporium._tools.admin.backup.store_backup import read_store_backup
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin import backup_job
+from emporium.admin.backup.store_backup import read_store_backup
+from emporium.core.contracts.health.stopped_groups import StoppedGroups
+from emporium.core.contracts.messages.bugs import EntryFailed
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.state_machine import OrderState
 from tests.support.apply_bug.sitecustomize import with_bug
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.forced_groups import force, recovered

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.folder import StoreFolder
+from emporium.cli import main as cli
 from emporium.client.http_client import Client
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
 from tests.integration.recovery.test_failed_entry import MACHINES
 from tests.support.apply_bug import sitecustomize
 from tests.support.forced_groups import force

@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.commands.maintenance.group import ACCEPT
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.messages import NOOP
-from emporium._core.storage.data_folder import FolderLock
-from emporium._core.storage.journal import Journal
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._tools.local.folder import StoreFolder
+from emporium.cli import main as cli
+from emporium.cli.commands.maintenance.group import ACCEPT
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.messages import NOOP
+from emporium.core.storage.data_folder import FolderLock
+from emporium.core.storage.journal import Journal
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.store_journals import (
     VOTERS,
     Logs,

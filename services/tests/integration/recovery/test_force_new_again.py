@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
-from emporium._core.storage.data_folder import use_up
-from emporium._core.storage.journal import RESTORED_ROWS
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.storage.data_folder import use_up
+from emporium.core.storage.journal import RESTORED_ROWS
+from emporium.local.folder import StoreFolder
 from tests.integration.recovery.test_force_new_interrupted import force_until
 from tests.integration.recovery.test_force_new_ledger import expect_same, with_sales
 from tests.support.forced_groups import force, new_catalog, recovered

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from emporium._tools.admin.backup import in_pod, pods
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup import in_pod, pods
+from emporium.local.folder import StoreFolder
 from tests.support.forced_groups import force
 from tests.support.in_memory.store_history import History, write_disk, write_disks
 from tests.support.store_journals import state_at_start

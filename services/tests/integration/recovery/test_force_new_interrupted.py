@@ -5,10 +5,10 @@ import os
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._tools.admin.backup.pods import starting_states
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_store
+from emporium.admin.backup.pods import starting_states
+from emporium.core.ops.files import JOURNAL
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_store
 from tests.support.forced_groups import force, new_catalog
 from tests.support.in_memory.store_history import History, data_files, write_disk, write_disks
 from tests.support.sampling import sampled

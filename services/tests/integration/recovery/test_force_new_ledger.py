@@ -5,19 +5,19 @@ import re
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     Register,
     RegisterOrders,
     StockTaken,
     TakeConflict,
 )
-from emporium._core.contracts.messages.events import BASELINE, ItemBatch, ItemState
-from emporium._core.ledger.event_feed import read_feed
-from emporium._core.replication import wire
-from emporium._core.replication.messages import COMMAND, SetLevel
-from emporium._tools.local.folder import NOT_PULLED, StoreFolder
+from emporium.core.contracts.messages.events import BASELINE, ItemBatch, ItemState
+from emporium.core.ledger.event_feed import read_feed
+from emporium.core.replication import wire
+from emporium.core.replication.messages import COMMAND, SetLevel
+from emporium.local.folder import NOT_PULLED, StoreFolder
 from tests.support.forced_groups import force, new_catalog, recovered
 from tests.support.in_memory.catalog_data import START, change
 from tests.support.in_memory.store_history import History, data_files, key, write_disk, write_disks

@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium._core.replication.effects import VotedFor
-from emporium._core.replication.membership.voters import addition, removal, replacement
-from emporium._core.replication.messages import ADD, REMOVE, REPLACE
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.replication.effects import VotedFor
+from emporium.core.replication.membership.voters import addition, removal, replacement
+from emporium.core.replication.messages import ADD, REMOVE, REPLACE
+from emporium.local.folder import StoreFolder
 from tests.support.forced_groups import force
 from tests.support.in_memory.store_history import History, write_disk, write_disks
 from tests.support.store_journals import extend, state_at_start

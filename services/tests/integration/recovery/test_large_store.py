@@ -12,14 +12,14 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._core.net.frames import MAXIMUM_BODY_BYTES
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.cluster.port import MemberStatus
-from emporium._lab.workload.store import Store
-from emporium._tools.admin.backup.store_backup import write_store_backup
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.admin.backup.store_backup import write_store_backup
 from emporium.client.http_client import Recorded
+from emporium.core.net.frames import MAXIMUM_BODY_BYTES
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.large_store import ITEM, STOCK, large_backup
 from tests.support.processes.up_process import READY, Up, config_text, run_apart
 from tests.support.waiting import eventually

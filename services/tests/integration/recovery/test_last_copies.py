@@ -11,29 +11,29 @@ from contextlib import closing
 
 import pytest
 
-from emporium._cli.main import build_parser, main
-from emporium._cli.up.arguments import requested_store
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.admin.backup import pods
+from emporium.admin.backup.store_backup import read_store_backup
+from emporium.admin.recovery import force_new
+from emporium.cli.main import build_parser, main
+from emporium.cli.up.arguments import requested_store
+from emporium.core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     Register,
     RegisterOrders,
 )
-from emporium._core.contracts.messages.shop_requests import SettleOrder
-from emporium._core.ops.files import CONFLICT, JOURNAL
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.membership.bootstrap import bootstrap_entry
-from emporium._core.replication.messages import COMMAND, NOOP, Snapshot
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.data_folder import set_aside, use_up
-from emporium._core.storage.high_water_mark import Slot
-from emporium._core.storage.journal import HIGH_WATER_MARK, Journal
-from emporium._core.storage.restore import placed_backup, restore_bootstrap
-from emporium._tools.admin.backup import pods
-from emporium._tools.admin.backup.store_backup import read_store_backup
-from emporium._tools.admin.recovery import force_new
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_store
+from emporium.core.contracts.messages.shop_requests import SettleOrder
+from emporium.core.ops.files import CONFLICT, JOURNAL
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.membership.bootstrap import bootstrap_entry
+from emporium.core.replication.messages import COMMAND, NOOP, Snapshot
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.data_folder import set_aside, use_up
+from emporium.core.storage.high_water_mark import Slot
+from emporium.core.storage.journal import HIGH_WATER_MARK, Journal
+from emporium.core.storage.restore import placed_backup, restore_bootstrap
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_store
 from tests.integration.recovery.test_force_new_empty_volumes import FakePods
 from tests.integration.recovery.test_force_new_interrupted import force_until
 from tests.integration.recovery.test_force_new_ledger import expect_same, with_sales

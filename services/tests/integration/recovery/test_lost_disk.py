@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.roles import GROUPS
-from emporium._core.node.row_copying import FEWEST
-from emporium._core.ops.telemetry.scrape import read_status
-from emporium._core.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS
-from emporium._core.storage.row_copy import PART_ROWS
-from emporium._lab.bench.large_stores.sold_store import write_sold_store
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.admin.inspect.verify import compare_running
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import SERVE
+from emporium.admin.inspect.verify import compare_running
 from emporium.client.http_client import Recorded
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.node.row_copying import FEWEST
+from emporium.core.ops.telemetry.scrape import read_status
+from emporium.core.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS
+from emporium.core.storage.row_copy import PART_ROWS
+from emporium.lab.bench.large_stores.sold_store import write_sold_store
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE
 from tests.support.processes.up_process import run_apart
 from tests.support.waiting import eventually
 

@@ -12,7 +12,7 @@ from contextlib import closing
 
 import pytest
 
-from emporium._core.storage.proofs_file import PROOFS
+from emporium.core.storage.proofs_file import PROOFS
 from tests.support.processes.faulty_store import CATALOGS, NODES, FaultyStore
 from tests.support.waiting import eventually
 

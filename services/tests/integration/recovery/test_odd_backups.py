@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder
 from tests.support.processes.up_process import in_one_line
 from tests.support.store_journals import logs_with, write_store
 

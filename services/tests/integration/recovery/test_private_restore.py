@@ -3,19 +3,19 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium._cli.up.settings import record_settings
-from emporium._core.ops.config.settings import Address
-from emporium._core.ops.errors import SettingsError
-from emporium._core.storage.private_file import keep_private
-from emporium._core.storage.restore import placed_backup
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.admin.archive import restore_replica
-from emporium._tools.admin.archive.archiver import Archiver
-from emporium._tools.admin.archive.bases import Retention
-from emporium._tools.admin.archive.source import CatalogLeader
-from emporium._tools.admin.backup.object_store import open_target
-from emporium._tools.local.folder import StoreFolder, read_json
-from emporium._tools.local.private_format import fenced
+from emporium.admin.archive import restore_replica
+from emporium.admin.archive.archiver import Archiver
+from emporium.admin.archive.bases import Retention
+from emporium.admin.archive.source import CatalogLeader
+from emporium.admin.backup.object_store import open_target
+from emporium.cli.up.settings import record_settings
+from emporium.core.ops.config.settings import Address
+from emporium.core.ops.errors import SettingsError
+from emporium.core.storage.private_file import keep_private
+from emporium.core.storage.restore import placed_backup
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder, read_json
+from emporium.local.private_format import fenced
 from tests.support.in_memory import archived_shop
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.store_journals import logs_with, write_store

@@ -6,15 +6,15 @@ from unittest import mock
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._core.storage.data_folder import DataFolder, set_aside
-from emporium._core.storage.restore import placed_backup
-from emporium._tools.admin.archive import presence, restore_replica
-from emporium._tools.admin.archive.archiver import IDLE_MARK_MS
-from emporium._tools.admin.backup import store_backup
-from emporium._tools.admin.backup.object_store import open_target
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, read_store
+from emporium.admin.archive import presence, restore_replica
+from emporium.admin.archive.archiver import IDLE_MARK_MS
+from emporium.admin.backup import store_backup
+from emporium.admin.backup.object_store import open_target
+from emporium.cli.main import main
+from emporium.core.storage.data_folder import DataFolder, set_aside
+from emporium.core.storage.restore import placed_backup
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, read_store
 from tests.integration.recovery.test_cut_ledgers import replacement_in_a_full_hall
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, damage, restored
 from tests.support.in_memory.restarts import restarted

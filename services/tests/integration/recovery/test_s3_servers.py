@@ -7,9 +7,9 @@ from contextlib import closing
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._tools.admin.archive.target_check import check_target
-from emporium._tools.admin.backup.object_store import open_target, s3_client
+from emporium.admin.archive.target_check import check_target
+from emporium.admin.backup.object_store import open_target, s3_client
+from emporium.cli.main import main
 from tests.integration.recovery.test_archived_store import running
 from tests.support.level_3 import expect_everything_kept, sender, use_everything
 from tests.support.processes import s3_server

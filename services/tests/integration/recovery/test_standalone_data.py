@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.maintenance.group import ACCEPT
-from emporium._cli.main import main
-from emporium._core.ops.files import JOURNAL
-from emporium._core.storage.data_folder import locked
-from emporium._tools.admin.inspect import orders_files, verify
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.inspect import orders_files, verify
+from emporium.cli.commands.maintenance.group import ACCEPT
+from emporium.cli.main import main
+from emporium.core.ops.files import JOURNAL
+from emporium.core.storage.data_folder import locked
+from emporium.local.folder import StoreFolder
 from tests.support.store_journals import logs_with, state_at_start, write_store
 
 

@@ -8,11 +8,11 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._core.ops.config.store_variable import STORE_VARIABLE
-from emporium._core.ops.files import JOURNAL, RESTORE
-from emporium._core.storage.journal import RESTORED_ROWS
-from emporium._tools.admin.backup.store_backup import read_store_backup, write_store_backup
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup.store_backup import read_store_backup, write_store_backup
+from emporium.core.ops.config.store_variable import STORE_VARIABLE
+from emporium.core.ops.files import JOURNAL, RESTORE
+from emporium.core.storage.journal import RESTORED_ROWS
+from emporium.local.folder import StoreFolder
 from tests.support.in_process import run_here
 from tests.support.old_data import FIXTURES, contents, start, unpack
 from tests.support.store_journals import logs_with, write_store

@@ -8,12 +8,12 @@ import sys
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._core.contracts.health.absence import Absence
-from emporium._core.ops.files import replace_file
-from emporium._tools.local import ports
-from emporium._tools.local.layout import default_endpoints, port_offsets
-from emporium._tools.local.readiness import get_body
+from emporium.cli import main as cli
+from emporium.core.contracts.health.absence import Absence
+from emporium.core.ops.files import replace_file
+from emporium.local import ports
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.local.readiness import get_body
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._cli import main as cli
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.launcher import SERVE
+from emporium.cli import main as cli
 from emporium.client.http_client import Client, Recorded
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.launcher import SERVE
 from tests.support.waiting import eventually
 
 DIVERGING = (

@@ -5,12 +5,12 @@ from contextlib import closing
 import pytest
 import requests
 
-from emporium._core.contracts.roles import GROUPS
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.faults.runner import Deadlines, FaultRunner
-from emporium._lab.workload.store import Store
-from emporium._tools.local.readiness import get_json, status_of
 from emporium.client.http_client import Recorded
+from emporium.core.contracts.roles import GROUPS
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.faults.runner import Deadlines, FaultRunner
+from emporium.lab.workload.store import Store
+from emporium.local.readiness import get_json, status_of
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually, never
 

@@ -9,14 +9,14 @@ from typing import Self
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium._lab.workload.store import Store
-from emporium._tools.admin.inspect.verify import compare_running
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.admin.inspect.verify import compare_running
 from emporium.client.http_client import PurchaseOutcome, Recorded
 from emporium.client.orders import Order
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 

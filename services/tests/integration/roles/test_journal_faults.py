@@ -16,11 +16,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.errors import DiskFull
-from emporium._core.replication.messages import Entry
-from emporium._core.storage.backup import verify_journal
-from emporium._core.storage.data_folder import AMNESIAC, FRESH, INTACT, DataFolder, Opened
-from emporium._core.storage.journal_failures import POISONED
+from emporium.core.ops.errors import DiskFull
+from emporium.core.replication.messages import Entry
+from emporium.core.storage.backup import verify_journal
+from emporium.core.storage.data_folder import AMNESIAC, FRESH, INTACT, DataFolder, Opened
+from emporium.core.storage.journal_failures import POISONED
 from tests.support.sampling import sampled
 
 pytestmark = pytest.mark.local
@@ -33,11 +33,11 @@ chain; prints each one's index and chain after it is acknowledged, and the error
 to exit."""
 import os, sys
 from pathlib import Path
-from emporium._core.replication.effects import Persist, VotedFor
-from emporium._core.replication.log.log import Log
-from emporium._core.replication.snapshots.rows import Row
-from emporium._core.storage.data_folder import DataFolder
-from emporium._core.ops.errors import JournalError
+from emporium.core.replication.effects import Persist, VotedFor
+from emporium.core.replication.log.log import Log
+from emporium.core.replication.snapshots.rows import Row
+from emporium.core.storage.data_folder import DataFolder
+from emporium.core.ops.errors import JournalError
 
 try:
     opened = DataFolder(Path(sys.argv[1])).open()

@@ -13,16 +13,16 @@ from typing import Any
 import pytest
 import requests
 
-from emporium._cli import main as cli
-from emporium._core.ops.random_ids import new_request_id
-from emporium._core.ops.telemetry.scrape import read_event_counts, read_status
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.scenarios import runner
-from emporium._lab.scenarios.context import Options
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.layout import DEFAULT_COUNTS
-from emporium._tools.local.modes import settings_of
+from emporium.cli import main as cli
+from emporium.core.ops.random_ids import new_request_id
+from emporium.core.ops.telemetry.scrape import read_event_counts, read_status
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.local.folder import StoreFolder
+from emporium.local.layout import DEFAULT_COUNTS
+from emporium.local.modes import settings_of
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually, never
 

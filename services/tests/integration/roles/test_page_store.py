@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.in_process import run_here
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually

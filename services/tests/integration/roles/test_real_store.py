@@ -12,19 +12,19 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._cli.commands.maintenance.group import ACCEPT
-from emporium._core.contracts.roles import GROUPS
-from emporium._core.ops.deprecated_names import FIELDS
-from emporium._core.ops.telemetry.meanings import NAMES, meaning
-from emporium._lab.checkers.orders import in_full
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local import processes
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.processes import ProcessKey
+from emporium.cli.commands.maintenance.group import ACCEPT
 from emporium.client.http_client import Recorded
 from emporium.client.orders import Order
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.ops.deprecated_names import FIELDS
+from emporium.core.ops.telemetry.meanings import NAMES, meaning
+from emporium.lab.checkers.orders import in_full
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local import processes
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.processes import ProcessKey
 from tests.support.in_process import run_here
 from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually

@@ -14,30 +14,30 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
     FindOutcome,
     ItemChanged,
     ItemFound,
     QueryItem,
 )
-from emporium._core.node import replica as replica_module
-from emporium._core.node.replica import ReplicaHandle, build_replica
-from emporium._core.ops import errors
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.ops.config.settings import CatalogSettings, read
-from emporium._core.ops.files import JOURNAL
-from emporium._core.ops.lifecycle import Lifecycle
-from emporium._core.replication.effects import Persist
-from emporium._core.storage.journal import Journal
-from emporium._core.storage.row_table import RowsOfFile
-from emporium._lab.bench.large_stores.sold_store import write_sold_store
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.editions import find_edition
-from emporium._tools.local import ports
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.layout import default_endpoints, port_offsets
+from emporium.core.node import replica as replica_module
+from emporium.core.node.replica import ReplicaHandle, build_replica
+from emporium.core.ops import errors
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.ops.config.settings import CatalogSettings, read
+from emporium.core.ops.files import JOURNAL
+from emporium.core.ops.lifecycle import Lifecycle
+from emporium.core.replication.effects import Persist
+from emporium.core.storage.journal import Journal
+from emporium.core.storage.row_table import RowsOfFile
+from emporium.editions import find_edition
+from emporium.lab.bench.large_stores.sold_store import write_sold_store
+from emporium.local import ports
+from emporium.local.folder import StoreFolder
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import DATA
 from tests.support.waiting import eventually, never
 

@@ -8,9 +8,9 @@ from functools import partial
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.admin.backup.object_store import open_target
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup.object_store import open_target
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
 from tests.support.in_memory.archived_shop import Shop
 from tests.support.level_3 import call, sender
 from tests.support.processes.up_process import Up, config_text

@@ -16,10 +16,10 @@ from typing import Any
 
 import pytest
 
-from emporium._core.http import serve
-from emporium._core.ops.config.settings import read
-from emporium._core.ops.errors import SettingsError
-from emporium._tools.local import ports, processes
+from emporium.core.ops.config.settings import read
+from emporium.core.ops.errors import SettingsError
+from emporium.http import serve
+from emporium.local import ports, processes
 from tests.support.fakes import stub_role
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
@@ -185,7 +185,7 @@ def test_a_frontend_without_replicas_stops_at_once(tmp_path: Path) -> None:
     """It answers a waiting request with 503, and waits for neither its deadline nor the drain."""
     (tmp_path / "long_drain.py").write_text(
         "import os, sys\n"
-        "from emporium._core.http import serve\n"
+        "from emporium.http import serve\n"
         "serve.FrontendAsgiWorker.drain_ms = 600_000\n"
         "serve.GRACE_S = 600\n"
         "sys.exit(serve.main(sys.argv[1:], os.environ))\n"
@@ -223,11 +223,11 @@ def test_a_role_starts_with_garbage_collection_and_without_the_item_reader(tmp_p
     (edition / "openapi.yaml").write_text("paths: {}")
     (edition / "__init__.py").write_text(
         "import gc, os, sys\n"
-        "from emporium._roles.editions import OURS, find_edition\n"
-        "import emporium._roles.catalog.wsgi, emporium._roles.order.wsgi\n"
-        "import emporium._roles.frontend.wsgi\n"
+        "from emporium.editions import OURS, find_edition\n"
+        "import emporium.roles.catalog.wsgi, emporium.roles.order.wsgi\n"
+        "import emporium.roles.frontend.wsgi\n"
         "list(map(find_edition, OURS))\n"
-        "reader = 'emporium._roles.editions.item_files.reader' in sys.modules\n"
+        "reader = 'emporium.editions.item_files.reader' in sys.modules\n"
         "print(f'gc={gc.isenabled()} {reader=}', flush=True)\n"
         "os._exit(1)\n"
     )

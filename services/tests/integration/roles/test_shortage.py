@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops import descriptors
-from emporium._core.ops.errors import FatalError
+from emporium.core.ops import descriptors
+from emporium.core.ops.errors import FatalError
 from tests.integration.roles.test_serve import Served, served
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually

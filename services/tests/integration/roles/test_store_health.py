@@ -6,12 +6,12 @@ import re
 import pytest
 import requests
 
-from emporium._cli import main as cli
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.admin import smoke
-from emporium._tools.admin.voters import Group
-from emporium._tools.local import processes
+from emporium.admin import smoke
+from emporium.admin.voters import Group
+from emporium.cli import main as cli
 from emporium.client.http_client import Client, Recorded
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local import processes
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.slow

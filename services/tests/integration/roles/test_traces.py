@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._core.http.web.logged_keys import loggable
-from emporium._lab.workload.store import Store
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.core.http.web.logged_keys import loggable
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.fakes.collector import Collector, SpanSeen
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Endpoint
-from emporium._tools.local.readiness import status_of
 from emporium.client.http_client import Recorded
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.readiness import status_of
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually
 

@@ -12,15 +12,15 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from emporium._cli.commands.store.up import first_steps
-from emporium._core.http.web.limits import Limits
-from emporium._core.node import app as replica_app
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.cache import app as cache_app
-from emporium._roles.editions import find_edition
-from emporium._roles.frontend import app as frontend_app
-from emporium._tools.admin import smoke
-from emporium._tools.local.readiness import wait_until_answers
+from emporium.admin import smoke
+from emporium.cli.commands.store.up import first_steps
+from emporium.core.http.web.limits import Limits
+from emporium.core.node import app as replica_app
+from emporium.editions import find_edition
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.readiness import wait_until_answers
+from emporium.roles.cache import app as cache_app
+from emporium.roles.frontend import app as frontend_app
 from tests.support.processes.up_process import run_apart
 from tests.support.waiting import eventually
 

@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._core.http import serve
+from emporium.http import serve
 from tests.integration.roles.test_serve import served
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually

@@ -9,17 +9,17 @@ import sys
 import pytest
 
 from emporium import CertificateError, Client, NoAnswerError
-from emporium._cli.main import main
-from emporium._core.contracts.messages.archive import ROWS_PATH
-from emporium._core.ops.config.token_files import archive_token
-from emporium._lab.workload import customer_job
-from emporium._tools.admin import smoke, upgrade
-from emporium._tools.admin.backup.store_backup import portable_settings
-from emporium._tools.admin.public_ports import PublicPorts
-from emporium._tools.local import ports
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import HOST, Plan, default_endpoints, port_offsets
+from emporium.admin import smoke, upgrade
+from emporium.admin.backup.store_backup import portable_settings
+from emporium.admin.public_ports import PublicPorts
+from emporium.cli.main import main
+from emporium.core.contracts.messages.archive import ROWS_PATH
+from emporium.core.ops.config.token_files import archive_token
+from emporium.lab.workload import customer_job
+from emporium.local import ports
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.processes.up_process import Up, config_text, run_apart
 

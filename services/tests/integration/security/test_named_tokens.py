@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
-from emporium._core.contracts.messages.archive import ROWS_PATH
-from emporium._core.ops.config.token_files import archive_token
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.readiness import status_of, wait_until_answers
+from emporium.core.contracts.messages.archive import ROWS_PATH
+from emporium.core.ops.config.token_files import archive_token
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.readiness import status_of, wait_until_answers
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local

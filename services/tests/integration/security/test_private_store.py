@@ -10,17 +10,17 @@ from itertools import product
 import pytest
 
 from emporium import Client
-from emporium._cli.main import main
-from emporium._cli.up.settings import record_settings
-from emporium._core.contracts.messages.archive import ROWS_PATH
-from emporium._core.http.web.feeds import LOOKING_MS
-from emporium._core.ops.config.token_files import archive_token
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions import find_edition
-from emporium._tools.admin import smoke
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.admin import smoke
+from emporium.cli.main import main
+from emporium.cli.up.settings import record_settings
 from emporium.client.addresses import direct_request
+from emporium.core.contracts.messages.archive import ROWS_PATH
+from emporium.core.http.web.feeds import LOOKING_MS
+from emporium.core.ops.config.token_files import archive_token
+from emporium.editions import find_edition
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from emporium_tools.releases import checkout
 from tests.integration.security.test_access import CART, CART_KEY, COUNTS, POLICIES, routes_of, send
 from tests.support.processes.up_process import Up, config_text

@@ -14,13 +14,13 @@ from typing import Self
 
 import pytest
 
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Endpoint
-from emporium._tools.local.readiness import status_of, wait_until_serves
 from emporium.client.http_client import Recorded
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.readiness import status_of, wait_until_serves
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
 

@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium._core.ops.telemetry.scrape import read_metrics
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local.launcher import SERVE
 from emporium.client.http_client import Recorded
+from emporium.core.ops.telemetry.scrape import read_metrics
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.launcher import SERVE
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually
 

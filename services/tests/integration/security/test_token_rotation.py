@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from emporium import Client, Order
-from emporium._cli.main import main
-from emporium._lab.cluster.local import LocalCluster
+from emporium.cli.main import main
+from emporium.lab.cluster.local import LocalCluster
 from tests.support.processes.up_process import run_apart
 from tests.support.waiting import eventually
 

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from emporium import Client
-from emporium._cli.main import main
-from emporium._lab.cluster.local import LocalCluster
+from emporium.cli.main import main
+from emporium.lab.cluster.local import LocalCluster
 from tests.support.processes.ticket_shop import TicketShop, kill_leader, tickets
 
 

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._tools.admin.importing import item_import
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.admin.importing import item_import
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
 

@@ -7,15 +7,15 @@ from itertools import count
 import pytest
 
 from emporium import Client, StoreError
-from emporium._cli.main import main
-from emporium._roles.editions.item_files import reader
-from emporium._roles.editions.item_files.drafts import ReadOptions
-from emporium._roles.frontend.api.routes.item_export import PAGE_ITEMS
-from emporium._tools.admin.importing import item_import, store_items, write_order
-from emporium._tools.admin.importing.item_export import exported_pages
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.admin.importing import item_import, store_items, write_order
+from emporium.admin.importing.item_export import exported_pages
+from emporium.cli.main import main
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.roles.frontend.api.routes.item_export import PAGE_ITEMS
 from tests.support.processes.up_process import Up, config_text
 
 TOPICS = (f"t{number}" for number in count())

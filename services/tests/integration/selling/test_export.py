@@ -7,13 +7,13 @@ import shutil
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._core.ops.files import JOURNAL
-from emporium._roles.catalog.state_machine import data_set
-from emporium._roles.editions.files import parse_items
-from emporium._tools.admin.inspect import tables
-from emporium._tools.local.folder import StoreFolder, write_json
+from emporium.admin.inspect import tables
+from emporium.cli.main import main
 from emporium.contracts.activity import InitialItem
+from emporium.core.ops.files import JOURNAL
+from emporium.editions.files import parse_items
+from emporium.local.folder import StoreFolder, write_json
+from emporium.roles.catalog.state_machine import data_set
 from tests.support import store_journals as journals
 from tests.support.sampling import sampled
 

@@ -7,9 +7,9 @@ import re
 import pytest
 
 from emporium import AsyncClient, Client
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.folder import write_json
 from emporium.client._operations import Operations
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
 
 
 @pytest.fixture(scope="module")

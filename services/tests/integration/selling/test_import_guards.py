@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from emporium._core.replication.feature_levels import levels
+from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.staff_desk import Desk
 
 pytestmark = pytest.mark.acceptance

@@ -8,9 +8,9 @@ import signal
 import pytest
 
 from emporium import Client, CursorInvalidError, Order
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.folder import write_json
-from emporium._tools.local.readiness import status_of
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
+from emporium.local.readiness import status_of
 from tests.support.processes.up_process import run_apart
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually

@@ -14,10 +14,10 @@ import requests
 from jsonschema import Draft202012Validator
 
 from emporium import Client, RejectedError
-from emporium._lab.cluster.local import LocalCluster, temporary_plan
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import SERVE, Launcher
-from emporium._tools.local.readiness import wait_until_answers
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import wait_until_answers
 from emporium_tools.releases import checkout
 from tests.support import contract
 from tests.support.waiting import eventually

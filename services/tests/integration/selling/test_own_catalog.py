@@ -6,12 +6,12 @@ import pytest
 import requests
 
 from emporium import Client
-from emporium._cli.main import main
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions.files import read_items
-from emporium._tools.local.errors import CommandLineError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.cli.main import main
+from emporium.editions.files import read_items
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.errors import CommandLineError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.unit.cli.up.test_up_arguments import requested
 

@@ -16,13 +16,13 @@ from pathlib import Path
 import pytest
 
 from emporium import Client, Order
-from emporium._lab.checkers.orders import in_full
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions.item_files import reader
-from emporium._roles.editions.item_files.drafts import ReadOptions
-from emporium._tools.admin.importing.item_import import ItemImport
-from emporium._tools.local.readiness import status_of
+from emporium.admin.importing.item_import import ItemImport
 from emporium.contracts.csv_table import csv_lines
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.lab.checkers.orders import in_full
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.readiness import status_of
 from tests.support.waiting import eventually
 
 HEADER = "InvoiceNo,StockCode,Description,Quantity,InvoiceDate,UnitPrice,CustomerID,Country"

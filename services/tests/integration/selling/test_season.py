@@ -4,13 +4,13 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.local.folder import StoreFolder
 from emporium.client._operations import Operations
 from emporium.client.http_client import Client
 from emporium.client.responses import HttpAnswer
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.restarts import restarted

@@ -6,11 +6,11 @@ import json
 import pytest
 
 from emporium import AsyncClient, Client, Line, Refused, RejectedError
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.editions.item_files import reader
-from emporium._roles.editions.item_files.drafts import ReadOptions
-from emporium._tools.admin.importing.item_import import MAX_BATCH_ITEMS, ItemImport
-from emporium._tools.local.folder import write_json
+from emporium.admin.importing.item_import import MAX_BATCH_ITEMS, ItemImport
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.drafts import ReadOptions
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import write_json
 
 ITEMS = "id,price,stock,on_sale,limit_per_customer\nticket,45,50,,2\nposter,5,50,,\nlater,1,1,no,\n"
 

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from emporium import Client, Recorded, Unknown
-from emporium._cli.main import main
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.cli.main import main
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually

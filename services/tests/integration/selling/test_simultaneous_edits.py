@@ -3,8 +3,8 @@
 import pytest
 
 from emporium import NO_OWN_LIMIT
-from emporium._roles.catalog.items import item_writes
-from emporium._roles.frontend.api.routes import items
+from emporium.roles.catalog.items import item_writes
+from emporium.roles.frontend.api.routes import items
 from tests.integration.selling import test_item_previews
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.staff_desk import Desk

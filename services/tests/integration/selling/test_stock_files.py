@@ -9,8 +9,8 @@ from itertools import count
 import pytest
 
 from emporium import Client
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 
 pytestmark = pytest.mark.acceptance

@@ -11,7 +11,7 @@ import pytest
 from stripe import WebhookSignature
 
 from emporium import Client
-from emporium._lab.cluster.local import LocalCluster
+from emporium.lab.cluster.local import LocalCluster
 from emporium_tools.releases import checkout
 from tests.support.processes.ticket_shop import (
     EXAMPLES,

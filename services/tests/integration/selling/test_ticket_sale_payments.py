@@ -11,7 +11,7 @@ import pytest
 import requests
 
 from emporium import Line
-from emporium._tools.local.ports import free_base
+from emporium.local.ports import free_base
 from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
 from tests.integration.upgrades.test_upgraded_sale import running

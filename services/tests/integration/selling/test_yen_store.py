@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.main import build_parser
-from emporium._cli.up import arguments as up_arguments
-from emporium._lab.cluster.local import LocalCluster, temporary_plan
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import SERVE, Launcher
-from emporium._tools.local.readiness import status_of, wait_until_answers
+from emporium.cli.main import build_parser
+from emporium.cli.up import arguments as up_arguments
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import status_of, wait_until_answers
 from tests.support.old_data import unpack
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually

@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from emporium._lab.bench.systems_under_test import environment
-from emporium._lab.cluster.local import LocalCluster
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench.systems_under_test import environment
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.errors import LocalError
 from emporium_tools.releases import checkout
 from tests.benchmarks import edition_routes as benchmark
 from tests.support.processes import route_transcript

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from emporium._tools.admin.inspect.replay import read_log, replay
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.inspect.replay import read_log, replay
+from emporium.local.folder import StoreFolder
 from tests.support import old_data
 from tests.support.forced_groups import force, recovered
 

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from emporium._core.ops.telemetry.scrape import read_status
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._lab.cluster.local import LocalCluster
-from emporium._lab.workload.store import Store
-from emporium._tools.local.launcher import SERVE
 from emporium.client.http_client import Recorded
+from emporium.core.ops.telemetry.scrape import read_status
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.workload.store import Store
+from emporium.local.launcher import SERVE
 from tests.support.waiting import eventually
 
 NOW = wire.NEWEST_MESSAGE_VERSION

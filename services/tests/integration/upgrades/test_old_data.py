@@ -13,23 +13,23 @@ from unittest.mock import Mock
 import pytest
 import requests
 
-from emporium._cli import main as cli
-from emporium._core.http.web.named_tokens import NamedTokens
-from emporium._core.ops.config.named_tokens import digest_of
-from emporium._core.replication.snapshots.proofs import ABANDONED, MISSING
-from emporium._core.storage.backup import decode_backup
-from emporium._core.storage.private_file import is_marked_private
-from emporium._core.storage.proofs_file import read_proofs
-from emporium._tools.admin.archive.layout import History
-from emporium._tools.admin.archive.markers import find_end
-from emporium._tools.admin.backup.object_store import open_target
-from emporium._tools.admin.backup.pods import place
-from emporium._tools.local import ports, processes, readiness
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import HOST, Plan, default_endpoints, port_offsets
+from emporium.admin.archive.layout import History
+from emporium.admin.archive.markers import find_end
+from emporium.admin.backup.object_store import open_target
+from emporium.admin.backup.pods import place
+from emporium.cli import main as cli
 from emporium.client.addresses import direct_request
+from emporium.core.http.web.named_tokens import NamedTokens
+from emporium.core.ops.config.named_tokens import digest_of
+from emporium.core.replication.snapshots.proofs import ABANDONED, MISSING
+from emporium.core.storage.backup import decode_backup
+from emporium.core.storage.private_file import is_marked_private
+from emporium.core.storage.proofs_file import read_proofs
+from emporium.local import ports, processes, readiness
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
 from tests.support import level_3
 from tests.support.old_data import contents, unpack
 from tests.support.processes.up_process import Up, config_text

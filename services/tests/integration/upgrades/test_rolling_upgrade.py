@@ -7,21 +7,21 @@ import signal
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._cli.shared.archive import while_up
-from emporium._cli.shared.console import Console
-from emporium._core.replication.feature_levels import levels
-from emporium._core.storage.backup import read_journal
-from emporium._lab.cluster.local import LocalCluster, temporary_plan
-from emporium._lab.report.results import ScenarioResult
-from emporium._lab.scenarios.context import Options, ScenarioContext
-from emporium._lab.scenarios.items import SCARCE_ITEM, scenario_items
-from emporium._lab.scenarios.post_run_checks import StoreAudit
-from emporium._lab.scenarios.runner import Scenario, play
-from emporium._tools.admin.archive.proofs import place_proofs, read_ends
-from emporium._tools.local.folder import StoreFolder, write_json
-from emporium._tools.local.launcher import SERVE, Launcher
-from emporium._tools.local.readiness import status_of, wait_until_answers
+from emporium.admin.archive.proofs import place_proofs, read_ends
+from emporium.cli.main import main
+from emporium.cli.shared.archive import while_up
+from emporium.cli.shared.console import Console
+from emporium.core.replication.feature_levels import levels
+from emporium.core.storage.backup import read_journal
+from emporium.lab.cluster.local import LocalCluster, temporary_plan
+from emporium.lab.report.results import ScenarioResult
+from emporium.lab.scenarios.context import Options, ScenarioContext
+from emporium.lab.scenarios.items import SCARCE_ITEM, scenario_items
+from emporium.lab.scenarios.post_run_checks import StoreAudit
+from emporium.lab.scenarios.runner import Scenario, play
+from emporium.local.folder import StoreFolder, write_json
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import status_of, wait_until_answers
 from emporium_tools.releases import checkout
 from tests.support import level_3
 from tests.support.in_process import run_here

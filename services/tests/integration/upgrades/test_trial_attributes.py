@@ -22,13 +22,13 @@ def trial(tmp_path_factory):
     copy = tmp_path_factory.mktemp("trial")
     shutil.copytree(SERVICES / "emporium", copy / "emporium")
     (copy / "tests").symlink_to(SERVICES / "tests")
-    declaration = copy / "emporium/_core/contracts/rules/attributes.py"
+    declaration = copy / "emporium/core/contracts/rules/attributes.py"
     text = declaration.read_text()
     for lines, following in ((ITEM_LINES, "class OrderAttr"), (ORDER_LINES, "EDIT_ATTRIBUTES:")):
         text = text.replace(f"\n\n\n{following}", f"{lines}\n\n{following}", 1)
     declaration.write_text(text)
     settings = (
-        copy / "emporium/_core/ops/config/setting_records.py"
+        copy / "emporium/core/ops/config/setting_records.py"
     )  # `up` has no option for snapshots
     settings.write_text(re.sub(r'(snapshot_entries: [^"]*)"\d+"', r'\1"4"', settings.read_text()))
 

@@ -7,22 +7,22 @@ import json
 import pytest
 import requests
 
-from emporium._cli.main import main
-from emporium._tools.admin.inspect.replay import read_log
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import status_of
+from emporium.admin.inspect.replay import read_log
+from emporium.cli.main import main
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import status_of
 from tests.support.processes.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
 OLD = "catalog-2"
 NEWER_RELEASE = """
 import os, pathlib, sys
-if "emporium._core.http.process.fork_server" in sys.orig_argv:
+if "emporium.http.fork_server" in sys.orig_argv:
     os._exit(1)  # forks would share one release, so each role is executed instead
 name = pathlib.Path(os.environ.get("EMPORIUM_DATA_DIR", "none")).name
 if pathlib.Path(__file__).with_name(name).exists():
-    from emporium._roles.catalog import service, state_machine
+    from emporium.roles.catalog import service, state_machine
     class ChangeNext(service.Change, frozen=True):
         pass
     service.Change = state_machine.Change = ChangeNext

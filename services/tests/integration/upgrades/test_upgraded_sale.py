@@ -11,9 +11,9 @@ import pytest
 import requests
 
 from emporium import Client
-from emporium._lab.cluster.local import LocalCluster
-from emporium._roles.frontend.api.bodies.fields import MOST_ORDERS
-from emporium._tools.local.folder import StoreFolder
+from emporium.lab.cluster.local import LocalCluster
+from emporium.local.folder import StoreFolder
+from emporium.roles.frontend.api.bodies.fields import MOST_ORDERS
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here
 from tests.support.processes.ticket_shop import (
@@ -24,7 +24,7 @@ from tests.support.processes.ticket_shop import (
 )
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
-from tests.unit.roles.editions.test_workbooks import xlsx
+from tests.unit.editions.test_workbooks import xlsx
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 

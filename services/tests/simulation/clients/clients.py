@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.client.orders import BUY, READ, RESTOCK, SELL
+from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -14,7 +15,7 @@ from emporium._core.contracts.messages.catalog_requests import (
     ItemView,
     Sale,
 )
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.order_requests import (
     OrderFound,
     OrderMissing,
     OrderRecorded,
@@ -23,11 +24,10 @@ from emporium._core.contracts.messages.order_requests import (
     PurchaseFound,
     PurchaseRefused,
 )
-from emporium._core.contracts.messages.shop_requests import OrderResult, PlaceOrder, Rejection
-from emporium._core.contracts.rules.plain_purchases import as_cart
-from emporium._core.ops.errors import EmporiumError
-from emporium._lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
-from emporium.client.orders import BUY, READ, RESTOCK, SELL
+from emporium.core.contracts.messages.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium.core.contracts.rules.plain_purchases import as_cart
+from emporium.core.ops.errors import EmporiumError
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from tests.simulation.frontend import Frontend
 from tests.simulation.plan import ITEMS
 from tests.simulation.world import NANOSECONDS, SimulationFailure, World

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import Order
-from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
-from emporium._core.contracts.messages.offers import Offers, ReadOffers
-from emporium._core.contracts.rules.extended import (
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import Order
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
+from emporium.core.contracts.messages.offers import Offers, ReadOffers
+from emporium.core.contracts.rules.extended import (
     batch_of,
     editing,
     order_attributes,
     with_extended,
     with_item_values,
 )
-from emporium._roles.frontend.api.routes.availability import availability
+from emporium.roles.frontend.api.routes.availability import availability
 from tests.simulation.clients.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper
 from tests.simulation.clock import WALL_START_MS
 

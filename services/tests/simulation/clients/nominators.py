@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections import deque
 from typing import TYPE_CHECKING
 
-from emporium._core.contracts.health.leaders import NO_REPLICA
-from emporium._core.replication import effects as fx
-from emporium._core.replication.election.policies import policy_of
-from emporium._core.replication.messages import Nominate
-from emporium._roles.frontend.routing.picker import Picker
+from emporium.core.contracts.health.leaders import NO_REPLICA
+from emporium.core.replication import effects as fx
+from emporium.core.replication.election.policies import policy_of
+from emporium.core.replication.messages import Nominate
+from emporium.roles.frontend.routing.picker import Picker
 from tests.simulation.holders import Process
 
 if TYPE_CHECKING:

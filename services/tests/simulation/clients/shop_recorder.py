@@ -6,10 +6,10 @@ import dataclasses
 
 from msgspec import structs
 
-from emporium._core.contracts.messages import catalog_requests as catalog
-from emporium._core.contracts.messages import order_requests as orders
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.events import (
+from emporium.core.contracts.messages import catalog_requests as catalog
+from emporium.core.contracts.messages import order_requests as orders
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.events import (
     CHANGED,
     CONFIRMED,
     EXPIRED,
@@ -17,11 +17,11 @@ from emporium._core.contracts.messages.events import (
     ItemBatch,
     ItemState,
 )
-from emporium._core.contracts.messages.offers import Offers, ReadOffers
-from emporium._core.contracts.rules.extended import extended, extension, order_attributes
-from emporium._core.contracts.rules.used_items import as_ordered, used_lines
-from emporium._core.ops.errors import EmporiumError
-from emporium._lab.checkers.shop_history import (
+from emporium.core.contracts.messages.offers import Offers, ReadOffers
+from emporium.core.contracts.rules.extended import extended, extension, order_attributes
+from emporium.core.contracts.rules.used_items import as_ordered, used_lines
+from emporium.core.ops.errors import EmporiumError
+from emporium.lab.checkers.shop_history import (
     Call,
     Event,
     KeyedWrite,
@@ -32,7 +32,7 @@ from emporium._lab.checkers.shop_history import (
     SeenAvailability,
     SeenOrder,
 )
-from emporium._roles.frontend.api.routes.availability import availability
+from emporium.roles.frontend.api.routes.availability import availability
 from tests.simulation.world import NANOSECONDS, SimulationFailure
 
 CONFLICTS = (orders.PurchaseConflict, catalog.TakeConflict)

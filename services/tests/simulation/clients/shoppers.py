@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import ItemFound, ItemList
-from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, HELD, ItemState
-from emporium._core.contracts.rules.limits import LINEARIZABLE
-from emporium._core.ops.errors import EmporiumError, FeatureNotEnabled
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import ItemFound, ItemList
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD, ItemState
+from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.core.ops.errors import EmporiumError, FeatureNotEnabled
 from tests.simulation.clients.clients import PATIENCE, TOPICS, TRIES, Client
 from tests.simulation.clients.shop_recorder import CONFLICTS
 from tests.simulation.plan import FIRST_PRICE, ITEMS

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.rules.extended import (
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.rules.extended import (
     batch_of,
     editing,
     with_extended,

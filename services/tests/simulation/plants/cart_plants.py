@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from emporium._roles.catalog.idempotency.overflow import Overflow
+from emporium.roles.catalog.idempotency.overflow import Overflow
 from tests.simulation.plants.planting import Plant
 from tests.simulation.plants.plants import PLANTS
 
@@ -43,5 +43,5 @@ def concerns_orders(plant):
     """Whether the bug is in code that an order passes, rather than in consensus or the cache."""
     owner = getattr(plant.owner, "__module__", plant.owner.__name__)
     return owner.startswith(
-        ("emporium._roles.order", "emporium._roles.catalog")
+        ("emporium.roles.order", "emporium.roles.catalog")
     ) or plant.rule.startswith("3.")

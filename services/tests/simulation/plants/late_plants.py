@@ -8,22 +8,22 @@ from typing import Any
 
 from msgspec import structs
 
-from emporium._core.contracts.messages.catalog_requests import TakeRefused
-from emporium._core.contracts.messages.shop_requests import Rejection
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication.election.election import Election
-from emporium._core.replication.election.transfer import LeadershipTransfer
-from emporium._core.replication.events import TimeoutNowReceived
-from emporium._core.replication.log.applier import Applier
-from emporium._core.replication.log.replicator import Replicator
-from emporium._core.replication.messages import ReturnLease
-from emporium._core.replication.reads.reads import Reads
-from emporium._core.replication.snapshots.pieces import Batch
-from emporium._core.storage.memory_journal import MemoryJournal
-from emporium._roles.catalog import state_machine
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.frontend.routing.tries import Tries
+from emporium.core.contracts.messages.catalog_requests import TakeRefused
+from emporium.core.contracts.messages.shop_requests import Rejection
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication.election.election import Election
+from emporium.core.replication.election.transfer import LeadershipTransfer
+from emporium.core.replication.events import TimeoutNowReceived
+from emporium.core.replication.log.applier import Applier
+from emporium.core.replication.log.replicator import Replicator
+from emporium.core.replication.messages import ReturnLease
+from emporium.core.replication.reads.reads import Reads
+from emporium.core.replication.snapshots.pieces import Batch
+from emporium.core.storage.memory_journal import MemoryJournal
+from emporium.roles.catalog import state_machine
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.frontend.routing.tries import Tries
 from tests.simulation.plants.planting import Plant
 
 

@@ -6,11 +6,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication import effects as fx
-from emporium._core.replication.log.tracker import Tracker
-from emporium._core.replication.reads.reads import Reads
-from emporium._roles.frontend.routing.view import ClusterView
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication import effects as fx
+from emporium.core.replication.log.tracker import Tracker
+from emporium.core.replication.reads.reads import Reads
+from emporium.roles.frontend.routing.view import ClusterView
 from tests.simulation.plan import DRIFT_AT_ITS_EDGE
 from tests.simulation.plants.schedules import _passed
 from tests.simulation.plants.scripts import (

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from emporium._core.replication.election.transfer import LeadershipTransfer
-from emporium._roles.frontend.routing.view import ClusterView
+from emporium.core.replication.election.transfer import LeadershipTransfer
+from emporium.roles.frontend.routing.view import ClusterView
 from tests.simulation.plants.planting import Plant, always
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication.election.election import Election
-from emporium._core.replication.election.policies.raft import Raft
-from emporium._core.replication.events import TimeoutNowReceived
-from emporium._core.replication.log.follower import Follower
-from emporium._core.replication.log.leadership import Leadership
-from emporium._core.replication.states import State
+from emporium.core.replication import effects as fx
+from emporium.core.replication.election.election import Election
+from emporium.core.replication.election.policies.raft import Raft
+from emporium.core.replication.events import TimeoutNowReceived
+from emporium.core.replication.log.follower import Follower
+from emporium.core.replication.log.leadership import Leadership
+from emporium.core.replication.states import State
 from tests.simulation.plants.planting import Plant, always
 
 YES, EQUAL, NO_REASON = True, 0.0, ""

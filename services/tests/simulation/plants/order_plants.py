@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import FollowLedger
-from emporium._core.node.pending_requests import HeldReply, Steps
-from emporium._roles.catalog.replica.earlier_levels import EarlierLevels
-from emporium._roles.catalog.replica.ledger_feed import LedgerFeed
-from emporium._roles.order.lookups import OrderLookups
+from emporium.core.contracts.messages.catalog_requests import FollowLedger
+from emporium.core.node.pending_requests import HeldReply, Steps
+from emporium.roles.catalog.replica.earlier_levels import EarlierLevels
+from emporium.roles.catalog.replica.ledger_feed import LedgerFeed
+from emporium.roles.order.lookups import OrderLookups
 from tests.simulation.plants.planting import Plant
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ from types import ModuleType
 from typing import Any, Final
 from unittest import mock
 
-from emporium._core.replication.election.policies.raft import Raft
-from emporium._core.replication.election.policy import CampaignView
-from emporium._core.replication.feature_levels import levels
+from emporium.core.replication.election.policies.raft import Raft
+from emporium.core.replication.election.policy import CampaignView
+from emporium.core.replication.feature_levels import levels
 from tests.simulation.plan import Plan, base_plan_of, plan_of
 from tests.simulation.plants.lease_plants import LEASE_SCRIPTS
 from tests.simulation.plants.schedules import MORE_SCRIPTS

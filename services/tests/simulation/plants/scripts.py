@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, cast
 
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.states import State
-from emporium._roles.frontend.routing.view import ClusterView, ObservedLeader
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.states import State
+from emporium.roles.frontend.routing.view import ClusterView, ObservedLeader
 from tests.simulation.replica import Replica
 from tests.simulation.world import SimulationFailure
 

@@ -8,31 +8,31 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import OUT_OF_STOCK
-from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
-from emporium._core.contracts.messages.shop_requests import (
+from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.core.contracts.messages.shop_requests import (
     FeedPage,
     ListOrders,
     OrderResult,
     PlaceOrder,
     SettleOrder,
 )
-from emporium._core.contracts.rules.extended import order_attributes
-from emporium._core.contracts.rules.used_items import as_ordered
-from emporium._core.ledger import event_feed
-from emporium._core.ledger.order_book import OrderBook
-from emporium._core.ledger.records import caused_by, order_of
-from emporium._core.node.pending_requests import HeldReply
-from emporium._roles.catalog.idempotency.fingerprints import fingerprint_of
-from emporium._roles.catalog.items import item_writes
-from emporium._roles.catalog.items.cache_keys import cache_keys, list_keys
-from emporium._roles.catalog.orders import sale_rule, stock
-from emporium._roles.catalog.orders.expirer import Expirer
-from emporium._roles.catalog.orders.ordering import Ordering
-from emporium._roles.catalog.replica import ledger_feed
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order import state_reads
-from emporium._roles.order.submissions import Submissions
+from emporium.core.contracts.rules.extended import order_attributes
+from emporium.core.contracts.rules.used_items import as_ordered
+from emporium.core.ledger import event_feed
+from emporium.core.ledger.order_book import OrderBook
+from emporium.core.ledger.records import caused_by, order_of
+from emporium.core.node.pending_requests import HeldReply
+from emporium.roles.catalog.idempotency.fingerprints import fingerprint_of
+from emporium.roles.catalog.items import item_writes
+from emporium.roles.catalog.items.cache_keys import cache_keys, list_keys
+from emporium.roles.catalog.orders import sale_rule, stock
+from emporium.roles.catalog.orders.expirer import Expirer
+from emporium.roles.catalog.orders.ordering import Ordering
+from emporium.roles.catalog.replica import ledger_feed
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order import state_reads
+from emporium.roles.order.submissions import Submissions
 from tests.simulation.plants.planting import Plant, always
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from emporium._core.replication.election.election import Election
-from emporium._core.replication.membership.membership import Membership
-from emporium._core.replication.membership.voters import Voters, majority
-from emporium._core.replication.messages import ChangeVoters
+from emporium.core.replication.election.election import Election
+from emporium.core.replication.membership.membership import Membership
+from emporium.core.replication.membership.voters import Voters, majority
+from emporium.core.replication.messages import ChangeVoters
 from tests.simulation.plants.scripts import Script, _cut, _mend, _opened, _state, follow
 from tests.simulation.replica import Replica
 

@@ -20,6 +20,6 @@ def with_bug(apply, word):
 if __name__ == "sitecustomize":
     for role in ("catalog", "order"):
         with contextlib.suppress(ImportError):  # an image has only its own role
-            module = importlib.import_module(f"emporium._roles.{role}.state_machine")
+            module = importlib.import_module(f"emporium.roles.{role}.state_machine")
             machine = getattr(module, f"{role.title()}State")
             machine.apply = with_bug(machine.apply, f"breaks-{role}")

@@ -9,7 +9,7 @@ import socket
 import time
 from pathlib import Path
 
-from emporium._core.net import absences
+from emporium.core.net import absences
 
 FILE = Path(os.environ["BAD_DNS"])
 real_getaddrinfo = socket.getaddrinfo

@@ -8,8 +8,8 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any
 
-from emporium._lab.cluster import port as cluster
-from emporium._lab.cluster.port import MemberStatus
+from emporium.lab.cluster import port as cluster
+from emporium.lab.cluster.port import MemberStatus
 from tests.support.fakes.fake_replicas import FLAPS, NO_FAILBACK, NO_FAULT, Process, ReplicatedStore
 from tests.support.fakes.fake_server import serve
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from emporium._core.node.node import GroupMember, Service, Timed
-from emporium._core.replication.effects import (
+from emporium.core.node.node import GroupMember, Service, Timed
+from emporium.core.replication.effects import (
     DONE,
     READY,
     UNKNOWN,
@@ -21,10 +21,10 @@ from emporium._core.replication.effects import (
     Request,
     Seen,
 )
-from emporium._core.replication.messages import Heartbeat
-from emporium._core.replication.snapshots.proofs import HasProofs, Proofs
-from emporium._core.replication.state_machine import Outcome
-from emporium._roles.editions.activity import line_of
+from emporium.core.replication.messages import Heartbeat
+from emporium.core.replication.snapshots.proofs import HasProofs, Proofs
+from emporium.core.replication.state_machine import Outcome
+from emporium.editions.activity import line_of
 
 
 class Machine(Protocol):

@@ -8,13 +8,13 @@ from typing import Any
 
 from werkzeug import Request, Response
 
-from emporium._core.contracts.messages.cache_requests import LookupCache, SearchCache, item_key
-from emporium._core.contracts.messages.catalog_requests import ChangeItem, QueryItem, QueryTopic
-from emporium._core.contracts.messages.order_requests import OrderRecorded, PurchaseRefused
-from emporium._lab.cluster import port as cluster
-from emporium._lab.scenarios.items import scenario_items
-from emporium._roles.editions.bookstore.routes_common import book
-from emporium._roles.frontend.routing.copies import CachedAnswer, FoundCopy
+from emporium.core.contracts.messages.cache_requests import LookupCache, SearchCache, item_key
+from emporium.core.contracts.messages.catalog_requests import ChangeItem, QueryItem, QueryTopic
+from emporium.core.contracts.messages.order_requests import OrderRecorded, PurchaseRefused
+from emporium.editions.bookstore.routes_common import book
+from emporium.lab.cluster import port as cluster
+from emporium.lab.scenarios.items import scenario_items
+from emporium.roles.frontend.routing.copies import CachedAnswer, FoundCopy
 from tests.support.fakes.fake_server import forward, json_response
 from tests.support.fakes.fake_store import FakeStore, items_in
 from tests.support.in_memory.frontend import make_frontend

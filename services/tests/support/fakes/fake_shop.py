@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from werkzeug import Request, Response
 
-from emporium._core.contracts.messages.catalog_requests import ItemView
+from emporium.core.contracts.messages.catalog_requests import ItemView
 from tests.support.fakes.fake_server import forward, json_response, serve
 from tests.support.fakes.fake_store import INDEX, FakeStore
 from tests.support.in_memory.frontend import make_frontend

@@ -16,14 +16,14 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.cache_requests import (
+from emporium.core.contracts.messages.cache_requests import (
     CacheMiss,
     LookupCache,
     PutCache,
     SearchCache,
     Stored,
 )
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     AskDigest,
     AskLedgerLength,
     ChangeItem,
@@ -40,10 +40,10 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium._core.contracts.messages.failures import LevelTooLow, Malformed
-from emporium._core.contracts.messages.fault_requests import ChangeFaults, FaultsInForce
-from emporium._core.contracts.messages.offers import ReadOffers
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.failures import LevelTooLow, Malformed
+from emporium.core.contracts.messages.fault_requests import ChangeFaults, FaultsInForce
+from emporium.core.contracts.messages.offers import ReadOffers
+from emporium.core.contracts.messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,
@@ -58,16 +58,16 @@ from emporium._core.contracts.messages.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium._core.contracts.messages.reports import (
+from emporium.core.contracts.messages.reports import (
     ListNewest,
     ListUsers,
     ReadFigures,
     ReadHistory,
     ReadSales,
 )
-from emporium._core.contracts.messages.shop_requests import ShopRecord
-from emporium._core.contracts.rules.extended import LevelProbe
-from emporium._core.replication.messages import NOT_READY, ChangeRefused, ChooseLeader, LeaderChosen
+from emporium.core.contracts.messages.shop_requests import ShopRecord
+from emporium.core.contracts.rules.extended import LevelProbe
+from emporium.core.replication.messages import NOT_READY, ChangeRefused, ChooseLeader, LeaderChosen
 
 STAMP = 1_700_000_000_000
 PAGE_ORDERS = 256

@@ -11,10 +11,10 @@ from functools import cached_property
 
 from werkzeug import Request, Response
 
-from emporium._core.http.web.documents import problem_document
-from emporium._lab.scenarios.items import SEED_ITEMS
-from emporium._roles.frontend.monitor.audit import FRESH_MS
-from emporium._roles.frontend.ui import page_files
+from emporium.core.http.web.documents import problem_document
+from emporium.lab.scenarios.items import SEED_ITEMS
+from emporium.roles.frontend.monitor.audit import FRESH_MS
+from emporium.roles.frontend.ui import page_files
 from tests.support.fakes import fake_server
 from tests.support.fakes.fake_server import forward, json_response
 from tests.support.fakes.fake_store import FakeStore, items_in

@@ -8,11 +8,11 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.fault_requests import InvalidFaultError
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.node.replica import ReplicaHandle
-from emporium._core.ops import errors
-from emporium._core.replication.messages import Granted, Heartbeat
+from emporium.core.contracts.messages.fault_requests import InvalidFaultError
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.node.replica import ReplicaHandle
+from emporium.core.ops import errors
+from emporium.core.replication.messages import Granted, Heartbeat
 
 Rule = Callable[[str, int, object], object]
 

@@ -8,9 +8,9 @@ import re
 import threading
 from typing import Any
 
-from emporium._core.contracts.roles import GROUPS
-from emporium._lab.cluster import fault_injection
-from emporium._lab.cluster.port import KILL, LOSE_DISK, FaultInjectionError, MemberStatus
+from emporium.core.contracts.roles import GROUPS
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import KILL, LOSE_DISK, FaultInjectionError, MemberStatus
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import Process, ReplicatedStore
 

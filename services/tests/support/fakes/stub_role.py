@@ -18,14 +18,14 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-from emporium._core.http import serve
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.http.process import asgi_worker
-from emporium._core.http.server.connection_table import Timeouts
-from emporium._core.ops import errors
-from emporium._core.ops.coroutines import run_blocking
-from emporium._core.ops.lifecycle import PROCESS, leave_at_once
-from emporium._core.ops.telemetry import logs
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.http.process import asgi_worker
+from emporium.core.http.server.connection_table import Timeouts
+from emporium.core.ops import errors
+from emporium.core.ops.coroutines import run_blocking
+from emporium.core.ops.lifecycle import PROCESS, leave_at_once
+from emporium.core.ops.telemetry import logs
+from emporium.http import serve
 
 Start = Callable[[str, list[tuple[str, str]]], object]
 

@@ -2,18 +2,18 @@
 
 import gzip
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.archive import ReadRows, StoreInfo
-from emporium._core.contracts.messages.clock import ShiftClock
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._core.storage.row_table import RowsOfFile
-from emporium._roles.catalog.replica.archive_feed import page_of
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._tools.admin.archive.archiver import Archiver
-from emporium._tools.admin.archive.bases import Retention
-from emporium._tools.admin.archive.restore import read_archive
+from emporium.admin.archive.archiver import Archiver
+from emporium.admin.archive.bases import Retention
+from emporium.admin.archive.restore import read_archive
 from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.archive import ReadRows, StoreInfo
+from emporium.core.contracts.messages.clock import ShiftClock
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.core.storage.row_table import RowsOfFile
+from emporium.roles.catalog.replica.archive_feed import page_of
+from emporium.roles.catalog.state_machine import CatalogState, data_set
 
 START = 1_800_000_000_000
 HOUR = 3_600_000

@@ -2,12 +2,12 @@
 
 from msgspec.structs import asdict, replace
 
-from emporium._core.contracts.messages import reports
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import ItemDetails, ItemFound, Order
-from emporium._core.contracts.messages.events import EVENTS_LEVEL, Line
-from emporium._core.contracts.messages.offers import ReadOffers, offers_of
-from emporium._core.replication.messages import LevelHeartbeat
+from emporium.core.contracts.messages import reports
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import ItemDetails, ItemFound, Order
+from emporium.core.contracts.messages.events import EVENTS_LEVEL, Line
+from emporium.core.contracts.messages.offers import ReadOffers, offers_of
+from emporium.core.replication.messages import LevelHeartbeat
 from tests.support.fakes.fake_store import STAMP, FakeStore
 from tests.support.fakes.fakes import heartbeat
 from tests.support.in_memory.frontend import make_frontend

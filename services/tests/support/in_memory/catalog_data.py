@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     BUY,
     Change,
     ChangeItem,
@@ -15,8 +15,8 @@ from emporium._core.contracts.messages.catalog_requests import (
     Take,
     TakeStock,
 )
-from emporium._core.replication import wire
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.replication import wire
+from emporium.roles.catalog.state_machine import CatalogState
 
 START = 1_700_000_000_000  # a stamp
 FAR = START + 10**9

@@ -41,13 +41,13 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.core import Core
-from emporium._core.replication.log.halting import Halt
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.memory_journal import MemoryJournal, open_memory
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.core import Core
+from emporium.core.replication.log.halting import Halt
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.core_script_words import Words
 
 SETTINGS = {"heartbeat_interval_ms": 100.0, "failure_timeout_ms": 400.0, "lease_ms": 0.0}

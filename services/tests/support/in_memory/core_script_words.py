@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Container, Sequence
 
-from emporium._core.replication.snapshots.rows import NoTable, Rows, RowTable
-from emporium._core.replication.state_machine import Outcome, Section
+from emporium.core.replication.snapshots.rows import NoTable, Rows, RowTable
+from emporium.core.replication.state_machine import Outcome, Section
 
 
 def _numbers_of(previous: str, texts: Sequence[str]) -> list[str]:

@@ -8,18 +8,18 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.net.connection_manager import Done
-from emporium._core.net.faults import FaultTable
-from emporium._core.node.driver import DEFAULTS, Driver, DriverSettings
-from emporium._core.node.replica import ReplicaHandle, Running, Waiter
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.ops.config.settings import CatalogSettings, read
-from emporium._core.ops.lifecycle import Lifecycle
-from emporium._core.ops.telemetry.activity_log import ActivityLog
-from emporium._core.ops.telemetry.metrics import ReplicaMetrics
-from emporium._core.replication.effects import Effects, Persist, Reply, Request
-from emporium._core.replication.messages import Heartbeat
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.net.connection_manager import Done
+from emporium.core.net.faults import FaultTable
+from emporium.core.node.driver import DEFAULTS, Driver, DriverSettings
+from emporium.core.node.replica import ReplicaHandle, Running, Waiter
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.ops.config.settings import CatalogSettings, read
+from emporium.core.ops.lifecycle import Lifecycle
+from emporium.core.ops.telemetry.activity_log import ActivityLog
+from emporium.core.ops.telemetry.metrics import ReplicaMetrics
+from emporium.core.replication.effects import Effects, Persist, Reply, Request
+from emporium.core.replication.messages import Heartbeat
 
 QUERY = QueryItem("1", "local")
 HEARTBEAT = Heartbeat("catalog", 0, "a", 1, 1, 1, True, True, True, False, False, True, 0, 0, "g")  # noqa: FBT003

@@ -9,31 +9,31 @@ from unittest.mock import patch
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.http.overload.rates import PurchaseRate
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.http.web import web
-from emporium._core.http.web.feeds import Feed
-from emporium._core.ops.clock import ManualClock
-from emporium._roles.editions import find_edition
-from emporium._roles.frontend.api.openapi import document as openapi
-from emporium._roles.frontend.api.routes.cluster_events import Live
-from emporium._roles.frontend.api.routes.response_cache import ResponseCache
-from emporium._roles.frontend.app import create_app
-from emporium._roles.frontend.dependencies import FrontendDependencies
-from emporium._roles.frontend.monitor.audit import Auditor
-from emporium._roles.frontend.monitor.checks import Checks
-from emporium._roles.frontend.monitor.controls import Controls
-from emporium._roles.frontend.monitor.fault_watch import FaultWatch
-from emporium._roles.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
-from emporium._roles.frontend.monitor.peers import Peers
-from emporium._roles.frontend.monitor.sales_meter import SalesMeter
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
-from emporium._roles.frontend.routing.copies import Copies, NoCopies
-from emporium._roles.frontend.routing.purchasing import Writer
-from emporium._roles.frontend.routing.reading import Reader
-from emporium._roles.frontend.routing.view import ClusterView
-from emporium._roles.frontend.wsgi import _loop_lines
 from emporium.contracts.edition import COURSE
+from emporium.core.http.overload.rates import PurchaseRate
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.http.web import web
+from emporium.core.http.web.feeds import Feed
+from emporium.core.ops.clock import ManualClock
+from emporium.editions import find_edition
+from emporium.roles.frontend.api.openapi import document as openapi
+from emporium.roles.frontend.api.routes.cluster_events import Live
+from emporium.roles.frontend.api.routes.response_cache import ResponseCache
+from emporium.roles.frontend.app import create_app
+from emporium.roles.frontend.dependencies import FrontendDependencies
+from emporium.roles.frontend.monitor.audit import Auditor
+from emporium.roles.frontend.monitor.checks import Checks
+from emporium.roles.frontend.monitor.controls import Controls
+from emporium.roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.roles.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
+from emporium.roles.frontend.monitor.peers import Peers
+from emporium.roles.frontend.monitor.sales_meter import SalesMeter
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
+from emporium.roles.frontend.routing.copies import Copies, NoCopies
+from emporium.roles.frontend.routing.purchasing import Writer
+from emporium.roles.frontend.routing.reading import Reader
+from emporium.roles.frontend.routing.view import ClusterView
+from emporium.roles.frontend.wsgi import _loop_lines
 from tests.support.contract import CheckedClient
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeConnections, FakeSupervisor

@@ -6,13 +6,13 @@ import random
 import shutil
 from pathlib import Path
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.effects import Persist, VotedFor
-from emporium._core.replication.log.log import chain_hash
-from emporium._core.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry, Snapshot
-from emporium._core.replication.snapshots.rows import Row, Rows
-from emporium._core.storage.data_folder import DataFolder, Opened
-from emporium._core.storage.journal import HIGH_WATER_MARK
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.effects import Persist, VotedFor
+from emporium.core.replication.log.log import chain_hash
+from emporium.core.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry, Snapshot
+from emporium.core.replication.snapshots.rows import Row, Rows
+from emporium.core.storage.data_folder import DataFolder, Opened
+from emporium.core.storage.journal import HIGH_WATER_MARK
 
 FILES = (JOURNAL, f"{JOURNAL}-wal", HIGH_WATER_MARK)
 VOTERS = ((0, "aa"), (1, "bb"), (2, "cc"))

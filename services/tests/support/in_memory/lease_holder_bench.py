@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.replication.messages import Granted, Renew
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.replication.messages import Granted, Renew
 
 LEASE = 300.0
 SESSION = "1-0-1"

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.core import Core
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.state_machine import Outcome
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.core import Core
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.state_machine import Outcome
 from tests.support.in_memory.core_script import WALL_MS
 from tests.support.in_memory.core_script_words import Words
 

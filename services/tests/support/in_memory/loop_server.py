@@ -23,16 +23,16 @@ import uvloop
 from flask.testing import FlaskClient
 from werkzeug.datastructures import EnvironHeaders, Headers
 
-from emporium._core.http.overload.lanes import Lane
-from emporium._core.http.server.connection import ClientConnection
-from emporium._core.http.server.connection_table import ConnectionTable, State, Timeouts
-from emporium._core.http.server.dispatcher import Dispatcher, Responder
-from emporium._core.http.server.https import HttpsConnection, certificate_of
-from emporium._core.http.web import request_log
-from emporium._core.http.web.loop_routes import LOOP_ROUTES
-from emporium._core.ops import coroutines
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.config.settings import read
+from emporium.core.http.overload.lanes import Lane
+from emporium.core.http.server.connection import ClientConnection
+from emporium.core.http.server.connection_table import ConnectionTable, State, Timeouts
+from emporium.core.http.server.dispatcher import Dispatcher, Responder
+from emporium.core.http.server.https import HttpsConnection, certificate_of
+from emporium.core.http.web import request_log
+from emporium.core.http.web.loop_routes import LOOP_ROUTES
+from emporium.core.ops import coroutines
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.config.settings import read
 from tests.support.certificates import Authority, needs_openssl
 
 SCHEMES = ("http", pytest.param("https", marks=needs_openssl))

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import astuple, replace
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     BUY,
     LedgerPart,
     OrdersRegistered,
@@ -20,22 +20,22 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseRefused,
 )
-from emporium._core.contracts.messages.shop_requests import (
+from emporium.core.contracts.messages.shop_requests import (
     OrderResult,
     PlaceOrder,
     Rejection,
     SubmitOrder,
 )
-from emporium._core.contracts.rules.plain_purchases import as_cart
-from emporium._core.ledger.records import order_of
-from emporium._core.replication.effects import Call
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.rules.plain_purchases import as_cart
+from emporium.core.ledger.records import order_of
+from emporium.core.replication.effects import Call
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext, Replica, Said, heartbeat
 from tests.support.in_memory.catalog_data import FAR, START, sales_of
 

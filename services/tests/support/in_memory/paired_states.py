@@ -1,13 +1,13 @@
 """A catalog at feature level 3 and an order state that copies its ledger, without any process."""
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.events import EVENTS_LEVEL
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.replication import wire
-from emporium._core.replication.messages import SetLevel
-from emporium._roles.catalog.state_machine import data_set
-from emporium._roles.order.state_machine import OrderState
 from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.events import EVENTS_LEVEL
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.replication import wire
+from emporium.core.replication.messages import SetLevel
+from emporium.roles.catalog.state_machine import data_set
+from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.catalog_data import FAR, ORDERS, START, open_catalog
 
 

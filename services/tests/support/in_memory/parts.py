@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.effects import Durable, VotedFor
-from emporium._core.replication.log.log import Log
-from emporium._core.replication.log.log_writer import LogWriter
-from emporium._core.replication.log.tracker import Tracker
-from emporium._core.replication.membership.bootstrap import bootstrap_entry
-from emporium._core.replication.outbox import Outbox
-from emporium._core.replication.reads.rounds import Rounds
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.state import PeerState, state_at_start
-from emporium._core.replication.states import State
+from emporium.core.replication import messages as m
+from emporium.core.replication.effects import Durable, VotedFor
+from emporium.core.replication.log.log import Log
+from emporium.core.replication.log.log_writer import LogWriter
+from emporium.core.replication.log.tracker import Tracker
+from emporium.core.replication.membership.bootstrap import bootstrap_entry
+from emporium.core.replication.outbox import Outbox
+from emporium.core.replication.reads.rounds import Rounds
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.state import PeerState, state_at_start
+from emporium.core.replication.states import State
 
 TIMES: dict[str, Any] = {
     "heartbeat_interval_ms": 100.0,

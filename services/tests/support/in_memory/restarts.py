@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from typing import Any, TypeVar
 
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots.rows import Row
-from emporium._core.storage.memory_journal import MemoryJournal
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots.rows import Row
+from emporium.core.storage.memory_journal import MemoryJournal
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.state_machine import OrderState
 
 State = TypeVar("State", CatalogState, OrderState)
 

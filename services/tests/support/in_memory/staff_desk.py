@@ -4,10 +4,10 @@ import csv
 import io
 from contextlib import contextmanager, nullcontext
 
-from emporium._cli.commands.shop import edit_item, import_items, items
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.frontend.monitor.audit import FRESH_MS
-from emporium._tools.admin.importing.item_export import exported_pages
+from emporium.admin.importing.item_export import exported_pages
+from emporium.cli.commands.shop import edit_item, import_items, items
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.frontend.monitor.audit import FRESH_MS
 from tests.integration.selling.test_season import WiredStore
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend

@@ -5,18 +5,18 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import Register, RegisterOrders
-from emporium._core.contracts.messages.events import EVENTS_LEVEL, ItemState
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.messages import COMMAND, NOOP, Entry, SetLevel
-from emporium._core.storage.journal import Journal
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._tools.local.folder import StoreFolder, write_json
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import Register, RegisterOrders
+from emporium.core.contracts.messages.events import EVENTS_LEVEL, ItemState
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import COMMAND, NOOP, Entry, SetLevel
+from emporium.core.storage.journal import Journal
+from emporium.local.folder import StoreFolder, write_json
+from emporium.roles.catalog.state_machine import CatalogState, data_set
 from tests.support.in_memory import catalog_data
 from tests.support.in_memory.catalog_data import FAR, START
 from tests.support.in_memory.paired_states import numbered_items

@@ -2,7 +2,7 @@
 
 from msgspec.structs import asdict
 
-from emporium._core.replication.messages import LevelChecked, LevelHeartbeat
+from emporium.core.replication.messages import LevelChecked, LevelHeartbeat
 from tests.support.fakes.fakes import heartbeat
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 

@@ -2,13 +2,13 @@
 
 from msgspec.structs import asdict
 
-from emporium._core.leases.client import CacheClient
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.messages import Granted, Invalidate, LevelHeartbeat
-from emporium._roles.cache.service import CacheService
-from emporium._roles.frontend.routing.copies import CacheServer, NoCopies, OwnCopies
+from emporium.core.leases.client import CacheClient
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import Granted, Invalidate, LevelHeartbeat
+from emporium.roles.cache.service import CacheService
+from emporium.roles.frontend.routing.copies import CacheServer, NoCopies, OwnCopies
 from tests.support.fakes.fakes import FakeConnections, heartbeat
 from tests.support.in_memory.frontend import make_frontend
 from tests.support.in_memory.wired_shop import WiredShop

@@ -2,16 +2,16 @@
 
 from itertools import count
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Call
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.messages import SetLevel
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
 from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Call
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import SetLevel
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import Replica, heartbeat
 
 ITEMS = (InitialItem("a", 5, 100, "x", "A"), InitialItem("b", 1, 250, "y", "B"))

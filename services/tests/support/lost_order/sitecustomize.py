@@ -5,7 +5,7 @@ import contextlib
 LOST = 100
 
 with contextlib.suppress(ImportError):  # an image has only its own role
-    from emporium._core.ledger.order_book import OrderBook
+    from emporium.core.ledger.order_book import OrderBook
 
     page = OrderBook.page
 

@@ -3,8 +3,8 @@
 import os
 import sys
 
-from emporium._core.http import serve
-from emporium._roles.catalog.items.inventory import Inventory
+from emporium.http import serve
+from emporium.roles.catalog.items.inventory import Inventory
 
 if __name__ == "__main__":
     change = Inventory.change

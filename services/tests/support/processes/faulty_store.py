@@ -13,10 +13,10 @@ import uuid
 
 import requests
 
-from emporium._core.ops.files import replace_file
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.readiness import status_of
+from emporium.core.ops.files import replace_file
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.readiness import status_of
 from tests.support.processes.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.http import serve
-from emporium._core.node import row_copying
-from emporium._core.ops.files import sync_file
+from emporium.core.node import row_copying
+from emporium.core.ops.files import sync_file
+from emporium.http import serve
 
 _synced = list[Path]()
 

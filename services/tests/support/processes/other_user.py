@@ -33,7 +33,7 @@ def acting_as(user):
 
 
 if __name__ == "__main__":
-    from emporium._cli.main import main
+    from emporium.cli.main import main
 
     os.setgroups([])
     os.setgid(int(sys.argv[1]))

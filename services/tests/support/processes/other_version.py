@@ -9,8 +9,8 @@ from __future__ import annotations
 import os
 import sys
 
-from emporium._core.http import serve
-from emporium._core.replication import wire
+from emporium.core.replication import wire
+from emporium.http import serve
 
 if __name__ == "__main__":
     wire.NEWEST_MESSAGE_VERSION = int(sys.argv[1])

@@ -9,8 +9,8 @@ import threading
 
 from werkzeug import Response
 
-from emporium._roles.editions import designs, find_edition
-from emporium._tools.local.ports import free_base
+from emporium.editions import designs, find_edition
+from emporium.local.ports import free_base
 from tests.support.fakes.fake_server import json_response
 from tests.support.processes.terminal import blocks
 from tests.support.repository import ROOT

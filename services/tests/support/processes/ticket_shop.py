@@ -16,7 +16,7 @@ import requests
 from werkzeug import Response
 from werkzeug.serving import make_server
 
-from emporium._tools.local.ports import free_base
+from emporium.local.ports import free_base
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
 

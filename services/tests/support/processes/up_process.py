@@ -12,9 +12,9 @@ from pathlib import Path
 
 import psutil
 
-from emporium._tools.local import ports, processes
-from emporium._tools.local.layout import default_endpoints, port_offsets
-from emporium._tools.local.processes import ProcessKey
+from emporium.local import ports, processes
+from emporium.local.layout import default_endpoints, port_offsets
+from emporium.local.processes import ProcessKey
 from tests.support.waiting import eventually
 
 SERVICES = Path(__file__).parents[3]
@@ -25,8 +25,8 @@ READY = "Ctrl-C or `emporium down"
 
 WITH_STAND_IN = f"""
 import sys
-from emporium._cli import main as cli
-from emporium._tools.local import launcher
+from emporium.cli import main as cli
+from emporium.local import launcher
 launcher.SERVE = (sys.executable, "-S", {str(STAND_IN)!r}, *{{words!r}})
 sys.exit(cli.main())
 """

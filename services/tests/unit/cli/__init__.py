@@ -1,1 +1,1 @@
-"""Tests of `emporium._cli`."""
+"""Tests of `emporium.cli`."""

@@ -9,9 +9,9 @@ import sys
 
 import pytest
 
-from emporium._cli.command_table import GROUPS, MODULE_OF
-from emporium._cli.main import build_parser, main
-from emporium._cli.shared.usage import subcommands
+from emporium.cli.command_table import GROUPS, MODULE_OF
+from emporium.cli.main import build_parser, main
+from emporium.cli.shared.usage import subcommands
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_windows_gets_the_client_and_one_line_from_the_command():
 def test_missing_matplotlib_is_reported_before_measuring(monkeypatch, capsys, line):
     """`make demo` does not install it."""
     monkeypatch.setitem(sys.modules, "matplotlib", None)
-    module = f"emporium._cli.{MODULE_OF[line.split()[0]]}"
+    module = f"emporium.cli.{MODULE_OF[line.split()[0]]}"
     monkeypatch.setattr(f"{module}.stop_signals_interrupt", lambda: pytest.fail("it measures"))
     assert main(line.split()) == 1
     assert "make venv" in capsys.readouterr().err
@@ -119,11 +119,11 @@ def test_every_argument_has_help_with_its_default(command):
 
 def test_a_shop_command_imports_neither_the_harness_nor_flask(tmp_path):
     """Only the module of the chosen command is loaded."""
-    program = "import sys; from emporium._cli.main import main; main(); print(*sys.modules)"
+    program = "import sys; from emporium.cli.main import main; main(); print(*sys.modules)"
     command = [sys.executable, "-c", program, "items", "--data", tmp_path]
     modules = set(subprocess.check_output(command, text=True).split())
-    assert "emporium._cli.commands.shop.items" in modules
-    assert not modules & {"emporium._lab", "flask"}
+    assert "emporium.cli.commands.shop.items" in modules
+    assert not modules & {"emporium.lab", "flask"}
 
 
 def test_bash_completes_commands_options_and_names(capsys: pytest.CaptureFixture[str]) -> None:

@@ -10,29 +10,29 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.lab import scenarios
-from emporium._cli.designs import steps
-from emporium._cli.designs.__main__ import main, run
-from emporium._cli.designs.plan import DESIGNS, Design
-from emporium._cli.designs.steps import Outcome, Step
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._cli.shared.design_layout import DesignLayout
-from emporium._cli.up.arguments import requested_store
-from emporium._lab.bench.course.cost_by_tier import Cell, CopyLifetime, Evaluation
-from emporium._lab.bench.course.parameter_sweep import (
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.commands.lab import scenarios
+from emporium.cli.designs import steps
+from emporium.cli.designs.__main__ import main, run
+from emporium.cli.designs.plan import DESIGNS, Design
+from emporium.cli.designs.steps import Outcome, Step
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.cli.shared.design_layout import DesignLayout
+from emporium.cli.up.arguments import requested_store
+from emporium.editions.design_names import NUMBERS
+from emporium.lab.bench.course.cost_by_tier import Cell, CopyLifetime, Evaluation
+from emporium.lab.bench.course.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
     ParameterSweepResult,
     ReplicaKill,
 )
-from emporium._lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
-from emporium._lab.report.document import Paragraph
-from emporium._lab.report.results import Report, ScenarioResult
-from emporium._lab.workload.customers import CustomerSettings
-from emporium._roles.editions.design_names import NUMBERS
-from emporium._tools.admin.inspect.findings import Finding
-from emporium._tools.local.folder import StoreFolder
+from emporium.lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
+from emporium.lab.report.document import Paragraph
+from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.workload.customers import CustomerSettings
+from emporium.local.folder import StoreFolder
 
 GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False, detail="broken")
 
@@ -111,9 +111,7 @@ def test_an_interrupted_run_does_not_show_the_earlier_one(tmp_path: Path) -> Non
 def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
     """As it does for `make up`."""
     chosen = []
-    monkeypatch.setattr(
-        "emporium._cli.designs.__main__.run", lambda found, *_: chosen.extend(found)
-    )
+    monkeypatch.setattr("emporium.cli.designs.__main__.run", lambda found, *_: chosen.extend(found))
     main(["--like", "004", "toy-store", "000", f"--output={tmp_path}"])
     assert [design.name for design in chosen] == ["toy-store", "replicated-bookstore"]
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.command_table import MODULE_OF
-from emporium._core.ops import terminal
+from emporium.cli import main as cli
+from emporium.cli.command_table import MODULE_OF
+from emporium.core.ops import terminal
 from tests.support.sampling import sampled
 
 COMMANDS = [

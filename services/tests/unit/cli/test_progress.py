@@ -10,10 +10,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._cli.shared.console import Console
-from emporium._core.ops import progress
-from emporium._tools.local.folder import StoreFolder
+from emporium.cli.main import main
+from emporium.cli.shared.console import Console
+from emporium.core.ops import progress
+from emporium.local.folder import StoreFolder
 from tests.support.store_journals import logs_with, write_store
 
 ERASE = "\r\x1b[K"
@@ -103,14 +103,14 @@ def test_an_interrupted_command_erases_its_progress(monkeypatch):
         console.progress("working")
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("emporium._cli.commands.maintenance.verify.verify_store", interrupted)
+    monkeypatch.setattr("emporium.cli.commands.maintenance.verify.verify_store", interrupted)
     assert on_terminal(monkeypatch, lambda: main(["verify"])).endswith(f"working{ERASE}")
 
 
 @pytest.mark.parametrize("redirection", ["2>&-", "2</dev/null"])
 def test_unwritable_progress_does_not_fail_a_command(redirection):
     """Nor does it change the exit status, as text left in a buffer would."""
-    program = "from emporium._cli.shared.console import Console; Console().progress('x', keep=True)"
+    program = "from emporium.cli.shared.console import Console; Console().progress('x', keep=True)"
     subprocess.run(
         ["/bin/sh", "-c", f'"$0" -c "$1" {redirection}', sys.executable, program], check=True
     )

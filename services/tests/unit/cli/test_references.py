@@ -3,8 +3,8 @@
 import argparse
 import re
 
-from emporium._cli.main import build_parser
-from emporium._cli.shared.usage import arguments, subcommands
+from emporium.cli.main import build_parser
+from emporium.cli.shared.usage import arguments, subcommands
 from emporium_tools import references
 
 

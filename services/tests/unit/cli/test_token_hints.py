@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium._core.http.web.documents import problem_document
+from emporium.core.http.web.documents import problem_document
 from tests.support.fakes.gateway import gateway, respond
 
 CLUSTER = {"edition": "shop", "price_decimals": 2}

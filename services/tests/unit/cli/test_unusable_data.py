@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from emporium._tools.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder
 from tests.support.processes.up_process import config_text, in_one_line
 from tests.support.sampling import sampled
 from tests.support.store_journals import logs_with, write_store

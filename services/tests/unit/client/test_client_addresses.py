@@ -11,7 +11,7 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded
-from emporium._tools.admin import smoke
+from emporium.admin import smoke
 from emporium.client.addresses import direct_request, frontends, is_local
 from tests.support.fakes.gateway import Step, forward, gateway
 from tests.support.in_memory.frontend import OPERATOR, TOKEN, Frontend

@@ -10,9 +10,9 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, Refused, RejectedError, StoreError, Unknown
-from emporium._core.http.web.documents import problem_document
-from emporium._lab.workload import customers
-from emporium._lab.workload.store import Store
+from emporium.core.http.web.documents import problem_document
+from emporium.lab.workload import customers
+from emporium.lab.workload.store import Store
 from tests.support.fakes.gateway import forward, gateway, respond
 from tests.support.in_memory.frontend import TOKEN, Frontend, make_frontend
 

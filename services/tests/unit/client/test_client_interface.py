@@ -12,10 +12,10 @@ import pytest
 
 from emporium import AsyncClient, Client, ItemNotFoundError, NoAnswerError, RejectedError
 from emporium import Client as BlockingClient
-from emporium._core.contracts.messages.shop_requests import ORDER_STATES
-from emporium._core.contracts.rules import attributes as _attributes
-from emporium._lab.checkers.orders import in_full
 from emporium.client.responses import REJECTIONS
+from emporium.core.contracts.messages.shop_requests import ORDER_STATES
+from emporium.core.contracts.rules import attributes as _attributes
+from emporium.lab.checkers.orders import in_full
 from tests.support.fakes.fake_server import serve
 from tests.support.fakes.gateway import forward, gateway
 from tests.support.in_memory.frontend import TOKEN

@@ -13,13 +13,13 @@ import requests
 
 import emporium
 from emporium import Client, StoreError, Unknown
-from emporium._cli.main import main
-from emporium._core.contracts.messages.archive import ReadRows
-from emporium._core.ops.config.settings import Address
-from emporium._core.ops.config.token_files import archive_token
-from emporium._tools.admin.archive.source import CatalogLeader, NoLeader
-from emporium._tools.admin.public_ports import PublicPorts
+from emporium.admin.archive.source import CatalogLeader, NoLeader
+from emporium.admin.public_ports import PublicPorts
+from emporium.cli.main import main
 from emporium.client.addresses import direct_request
+from emporium.core.contracts.messages.archive import ReadRows
+from emporium.core.ops.config.settings import Address
+from emporium.core.ops.config.token_files import archive_token
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.sampling import sampled
 

@@ -6,8 +6,8 @@ import pytest
 from werkzeug import Response
 
 from emporium import Client, NoAnswerError, Recorded, Unknown
-from emporium._core.ops.clock import ManualClock
 from emporium.client import _backoff, _start_frontend
+from emporium.core.ops.clock import ManualClock
 from tests.support.fakes.gateway import forward, gateway, respond
 from tests.support.in_memory.frontend import TOKEN
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core`."""
+"""Tests of `emporium.core`."""

@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab`."""
+"""Tests of `emporium.lab`."""

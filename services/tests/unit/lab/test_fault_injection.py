@@ -16,16 +16,16 @@ from typing import Any
 
 import pytest
 
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.settings import ClientSettings
-from emporium._lab.cluster import fault_injection
-from emporium._lab.cluster import kubernetes as kubernetes_cluster
-from emporium._lab.cluster.kubernetes import KubernetesCluster, RefusedError
-from emporium._lab.cluster.port import CUT, KILL, LOSE_DISK, PAUSE, SLOW_DISK, FaultInjectionError
-from emporium._lab.report.results import Report, ScenarioResult
-from emporium._lab.scenarios import job
-from emporium._tools.admin.inspect.findings import Finding
-from emporium._tools.admin.public_ports import PLAIN, PublicPorts
+from emporium.admin.inspect.findings import Finding
+from emporium.admin.public_ports import PLAIN, PublicPorts
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.settings import ClientSettings
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster import kubernetes as kubernetes_cluster
+from emporium.lab.cluster.kubernetes import KubernetesCluster, RefusedError
+from emporium.lab.cluster.port import CUT, KILL, LOSE_DISK, PAUSE, SLOW_DISK, FaultInjectionError
+from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.scenarios import job
 
 
 def answering(queue: fault_injection.CommandQueue, answer: dict[str, Any]) -> threading.Thread:
@@ -386,7 +386,7 @@ def test_the_report_is_fetched_after_each_round(
         inject=inject,
     )
     monkeypatch.setattr(job, "connect", lambda *_: cluster)
-    monkeypatch.setattr("emporium._lab.scenarios.runner.run", run)
+    monkeypatch.setattr("emporium.lab.scenarios.runner.run", run)
     assert job.main(["buy", "--rounds", "2", "--output", str(tmp_path)]) == 0
     assert rounds == [False, True]
     assert collected == [(fault_injection.COLLECT, 1), (fault_injection.COLLECT, 2)]

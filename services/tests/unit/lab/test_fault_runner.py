@@ -5,14 +5,14 @@ from unittest.mock import Mock, call
 
 import pytest
 
-from emporium._lab.cluster.port import (
+from emporium.lab.cluster.port import (
     DeadlinePassedError,
     FaultInjectionError,
     MemberStatus,
     wait_until,
 )
-from emporium._lab.faults import kinds
-from emporium._lab.faults.runner import Deadlines, FaultRunner
+from emporium.lab.faults import kinds
+from emporium.lab.faults.runner import Deadlines, FaultRunner
 
 LEADER = MemberStatus("order-0", "order", 0, "", 1, "", answers=True, leading=True, epoch=1)
 FOLLOWER = replace(LEADER, name="order-1", replica=1, leading=False)

@@ -11,10 +11,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._lab.cluster.port import MemberStatus
-from emporium._lab.lessons import player as lesson_player
-from emporium._lab.lessons.player import FAILED, LessonPlayer
-from emporium._roles.frontend.ui.lessons import CUT, LESSONS
+from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.lessons import player as lesson_player
+from emporium.lab.lessons.player import FAILED, LessonPlayer
+from emporium.roles.frontend.ui.lessons import CUT, LESSONS
 from tests.support.waiting import eventually
 
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster.port import FaultInjectionError, MemberStatus
-from emporium._lab.report.results import PASSED
-from emporium._lab.scenarios import cluster_scenarios, purchase_scenarios, runner, timed_faults
+from emporium.lab.cluster.port import FaultInjectionError, MemberStatus
+from emporium.lab.report.results import PASSED
+from emporium.lab.scenarios import cluster_scenarios, purchase_scenarios, runner, timed_faults
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import Process, ReplicatedStore
 from tests.support.fakes.fake_server import json_response

@@ -1,1 +1,1 @@
-"""Tests of `emporium._roles`."""
+"""Tests of `emporium.roles`."""

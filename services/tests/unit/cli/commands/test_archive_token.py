@@ -1,7 +1,7 @@
 """`emporium token archive`."""
 
-from emporium._cli.main import main
-from emporium._core.ops.config.token_files import archive_token
+from emporium.cli.main import main
+from emporium.core.ops.config.token_files import archive_token
 
 
 def test_it_prints_a_token_for_each_operator_token(tmp_path, capsys):

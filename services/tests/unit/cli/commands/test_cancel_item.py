@@ -7,10 +7,10 @@ import re
 import pytest
 
 from emporium import Client
-from emporium._cli.selection import store_client
-from emporium._core.replication.feature_levels.levels import NEWEST
+from emporium.cli.selection import store_client
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
+from emporium.core.replication.feature_levels.levels import NEWEST
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.sampling import sampled
@@ -297,7 +297,7 @@ def test_sales_end_before_the_search(shop, run, monkeypatch):
     """It takes minutes for an old item of a large store."""
     seen = []
     monkeypatch.setattr(
-        "emporium._tools.admin.items.item_cancellation.scan",
+        "emporium.admin.items.item_cancellation.scan",
         lambda *_: seen.append(shop.lookup("show").on_sale) or (),
     )
     run("cancel-item show --yes")
@@ -318,7 +318,7 @@ def test_an_interrupted_search_asks_for_a_repeat(shop, run, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("emporium._tools.admin.items.item_cancellation.scan", interrupt)
+    monkeypatch.setattr("emporium.admin.items.item_cancellation.scan", interrupt)
     assert "Repeat" not in run("cancel-item show --dry-run", code=130)
     assert "Repeat" in run("cancel-item show --yes", code=130)
     assert not shop.lookup("show").on_sale

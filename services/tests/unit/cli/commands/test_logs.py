@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._cli.shared import audit, options
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
+from emporium.cli.main import main
+from emporium.cli.shared import audit, options
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
 
 CATALOG = ["catalog-0", "catalog-1", "catalog-2"]
 

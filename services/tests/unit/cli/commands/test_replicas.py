@@ -4,11 +4,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._tools.admin.local_store import process_control
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
+from emporium.admin.local_store import process_control
+from emporium.cli.main import main
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
 
 
 @pytest.fixture

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.commands.store import services
-from emporium._core.contracts.roles import ROLES
-from emporium._core.ops.files import JOURNAL
-from emporium._roles.editions import designs, find_edition
-from emporium._roles.editions.design_names import PRESETS, number_of
-from emporium._tools.local import ports
+from emporium.cli import main as cli
+from emporium.cli.commands.store import services
+from emporium.core.contracts.roles import ROLES
+from emporium.core.ops.files import JOURNAL
+from emporium.editions import designs, find_edition
+from emporium.editions.design_names import PRESETS, number_of
+from emporium.local import ports
 
 
 @pytest.fixture

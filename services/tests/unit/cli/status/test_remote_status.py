@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from emporium._cli import main as cli
+from emporium.cli import main as cli
 from emporium.client.http_client import Client
 from tests.support.in_memory.frontend import make_frontend
 

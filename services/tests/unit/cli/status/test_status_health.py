@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.status import table
-from emporium._core.replication.feature_levels.levels import NEWEST
-from emporium._tools.local.launcher import Launcher
+from emporium.cli import main as cli
+from emporium.cli.status import table
+from emporium.core.replication.feature_levels.levels import NEWEST
+from emporium.local.launcher import Launcher
 
 NAMES = ("frontend-0", "frontend-1", "catalog-0", "catalog-1", "order-0", "order-1")
 

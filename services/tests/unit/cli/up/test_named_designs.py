@@ -7,12 +7,12 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._cli.up.arguments import record_store
-from emporium._roles.editions import EditionError, find_edition
-from emporium._roles.editions.files import parse_items, read_items
-from emporium._tools.admin.local_store.environment import preset_environment
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.local_store.environment import preset_environment
+from emporium.cli.up.arguments import record_store
+from emporium.editions import EditionError, find_edition
+from emporium.editions.files import parse_items, read_items
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
 from tests.support.repository import ROOT
 from tests.unit.cli.up.test_up_arguments import arguments, requested
 
@@ -21,7 +21,7 @@ NAMES = ("replicated-bookstore", "bookstore", "stock-bazaar", "toy-store", "raft
 
 @pytest.fixture(autouse=True)
 def _all_ports_are_free(monkeypatch):
-    monkeypatch.setattr("emporium._tools.local.ports.is_free", lambda _host, _port: True)
+    monkeypatch.setattr("emporium.local.ports.is_free", lambda _host, _port: True)
 
 
 @pytest.mark.parametrize(

@@ -10,22 +10,22 @@ from unittest import mock
 
 import pytest
 
-from emporium._cli.shared.console import Console
-from emporium._cli.up.supervisor import (
+from emporium.cli.shared.console import Console
+from emporium.cli.up.supervisor import (
     FIRST_DELAY_S,
     LONGEST_DELAY_S,
     STEADY_S,
     Restarts,
     Supervisor,
 )
-from emporium._core.ops.files import HIGH_WATER_MARK
-from emporium._core.storage.high_water_mark import Slot
-from emporium._lab.cluster.port import wait_until
-from emporium._tools.local import processes
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Plan, default_endpoints
+from emporium.core.ops.files import HIGH_WATER_MARK
+from emporium.core.storage.high_water_mark import Slot
+from emporium.lab.cluster.port import wait_until
+from emporium.local import processes
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Plan, default_endpoints
 
 COUNTS = {"frontend": 1, "catalog": 3, "order": 1}
 
@@ -44,7 +44,7 @@ def test_a_new_leader_is_called_as_its_mode_does(
     monkeypatch.setattr(supervisor.launcher, "states", lambda names: dict.fromkeys(names, "up"))
     for epoch in (1, 2):
         status = {"epoch": epoch, "leading": True}
-        monkeypatch.setattr("emporium._cli.up.supervisor.status_of", lambda _of, now=status: now)
+        monkeypatch.setattr("emporium.cli.up.supervisor.status_of", lambda _of, now=status: now)
         supervisor.check(primaries=True)
     assert isinstance(console.stream, io.StringIO)
     assert {"catalog-2", name} <= set(console.stream.getvalue().splitlines()[0].split())
@@ -87,7 +87,7 @@ def test_leaders_are_queried_only_after_a_vote(tmp_path, monkeypatch):
     ask = mock.Mock(
         side_effect=lambda e: {"leading": e.name in epochs, "epoch": epochs.get(e.name)}
     )
-    monkeypatch.setattr("emporium._cli.up.supervisor.status_of", ask)
+    monkeypatch.setattr("emporium.cli.up.supervisor.status_of", ask)
 
     def vote(name, epoch):
         folder.replica(name).mkdir(parents=True, exist_ok=True)

@@ -7,21 +7,21 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.up import arguments as up_arguments
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.arguments import whole_number
-from emporium._tools.local import layout
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder, write_json
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.layout import Endpoint, Plan
-from emporium._tools.local.lost_data import check_catalog
+from emporium.cli import main as cli
+from emporium.cli.up import arguments as up_arguments
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.arguments import whole_number
+from emporium.local import layout
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder, write_json
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint, Plan
+from emporium.local.lost_data import check_catalog
 
 
 @pytest.fixture(autouse=True)
 def _all_ports_are_free(monkeypatch):
-    monkeypatch.setattr("emporium._tools.local.ports.is_free", lambda _host, _port: True)
+    monkeypatch.setattr("emporium.local.ports.is_free", lambda _host, _port: True)
 
 
 def arguments(*words: str) -> argparse.Namespace:

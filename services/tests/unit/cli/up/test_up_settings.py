@@ -6,15 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._cli.commands.store import up as store
-from emporium._cli.main import main
-from emporium._core.ops.config import settings
-from emporium._tools.admin.backup import store_backup
-from emporium._tools.admin.backup.store_backup import portable_settings
-from emporium._tools.local.event_file import add_event
-from emporium._tools.local.folder import StoreFolder, read_json, write_json
-from emporium._tools.local.launcher import Launcher
-from emporium._tools.local.modes import recorded
+from emporium.admin.backup import store_backup
+from emporium.admin.backup.store_backup import portable_settings
+from emporium.cli.commands.store import up as store
+from emporium.cli.main import main
+from emporium.core.ops.config import settings
+from emporium.local.event_file import add_event
+from emporium.local.folder import StoreFolder, read_json, write_json
+from emporium.local.launcher import Launcher
+from emporium.local.modes import recorded
 from tests.support.sampling import sampled
 
 PRESCRIBED = [
@@ -41,9 +41,9 @@ def data(tmp_path):
 @pytest.fixture
 def up(data, monkeypatch, capsys):
     """Runs `up` until it would start the processes."""
-    monkeypatch.setattr("emporium._tools.local.ports.is_free", lambda *_: True)
+    monkeypatch.setattr("emporium.local.ports.is_free", lambda *_: True)
     monkeypatch.setattr(Launcher, "check_ports", lambda *_: None)
-    monkeypatch.setattr("emporium._tools.local.lost_data.check_catalog", lambda *_, **__: None)
+    monkeypatch.setattr("emporium.local.lost_data.check_catalog", lambda *_, **__: None)
 
     def run(*words, root=data, code=0):
         found = SimpleNamespace()

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.contracts`."""
+"""Tests of `emporium.core.contracts`."""

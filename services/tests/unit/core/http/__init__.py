@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.http`."""
+"""Tests of `emporium.core.http`."""

@@ -6,16 +6,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._core.http.overload.passes import MIN_ORDERS, next_pass
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.http.web import web
-from emporium._core.http.web.application import make_app
-from emporium._core.http.web.limits import Limits
-from emporium._core.http.web.loop_routes import LOOP_ROUTES, LoopRoutes, Queue, queued_route
-from emporium._core.http.web.replies import Reply
-from emporium._core.ops.errors import Unauthorized
-from emporium._core.ops.telemetry.request_load import REQUEST_LOAD
-from emporium._roles.frontend.routing.permits import SharedGate
+from emporium.core.http.overload.passes import MIN_ORDERS, next_pass
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.http.web import web
+from emporium.core.http.web.application import make_app
+from emporium.core.http.web.limits import Limits
+from emporium.core.http.web.loop_routes import LOOP_ROUTES, LoopRoutes, Queue, queued_route
+from emporium.core.http.web.replies import Reply
+from emporium.core.ops.errors import Unauthorized
+from emporium.core.ops.telemetry.request_load import REQUEST_LOAD
+from emporium.roles.frontend.routing.permits import SharedGate
 from tests.support.in_memory.loop_server import Server
 
 PATIENCE_MS, MAX_WAITING = 30, 2 * MIN_ORDERS

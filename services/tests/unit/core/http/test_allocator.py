@@ -8,14 +8,14 @@ import tracemalloc
 
 import pytest
 
-from emporium._core.net.streams import RECEIVE_BYTES, FrameSocket
+from emporium.core.net.streams import RECEIVE_BYTES, FrameSocket
 from tests.support.repository import SERVICES
 
 pytestmark = pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="requires glibc")
 
 PROGRAM = """
 import ctypes, threading
-from emporium._core.http.process.allocator import limit_fragmentation
+from emporium.core.http.process.allocator import limit_fragmentation
 {}
 thread = threading.Thread(target=bytearray, args=[10_000])
 thread.start()

@@ -2,8 +2,8 @@
 
 from flask import url_for
 
-from emporium._core.http.web import web
-from emporium._core.http.web.application import make_app
+from emporium.core.http.web import web
+from emporium.core.http.web.application import make_app
 
 
 def test_an_edition_can_build_the_urls_of_its_routes():

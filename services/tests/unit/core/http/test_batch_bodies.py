@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from emporium._core.http.server import batch_bodies
+from emporium.core.http.server import batch_bodies
 from tests.support.in_memory.loop_server import Echo, Server
 
 DEFAULT = 65_536

@@ -2,13 +2,13 @@
 
 import pytest
 
-from emporium._core.http.server.connection_table import (
+from emporium.core.http.server.connection_table import (
     UNSENT_BYTES,
     ConnectionTable,
     State,
     Timeouts,
 )
-from emporium._core.ops.clock import ManualClock
+from emporium.core.ops.clock import ManualClock
 from tests.support.in_memory.loop_server import Server
 
 TIMEOUTS = Timeouts(request_ms=100, idle_ms=200, response_ms=300, closing_ms=400, stopping_ms=50)

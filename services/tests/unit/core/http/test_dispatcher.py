@@ -2,10 +2,10 @@
 
 from uvicorn import Config
 
-from emporium._core.http.overload.lanes import COST_BUDGET
-from emporium._core.http.server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
-from emporium._core.http.web.loop_routes import LOOP_ROUTES
-from emporium._core.http.web.replies import Reply
+from emporium.core.http.overload.lanes import COST_BUDGET
+from emporium.core.http.server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
+from emporium.core.http.web.loop_routes import LOOP_ROUTES
+from emporium.core.http.web.replies import Reply
 from tests.support.in_memory.loop_server import Echo, Server
 
 GET = b"GET / HTTP/1.1\r\n\r\n"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.http.web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.errors import Overloaded
+from emporium.core.http.web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.errors import Overloaded
 
 
 def feed(most: int = 2, facts: int = 3) -> Feed:

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from emporium._core.http.server.request_limits import HEAD_BYTES
+from emporium.core.http.server.request_limits import HEAD_BYTES
 from tests.support.framings import LONGEST_BODY, framing, parsed, served
 from tests.support.in_memory.loop_server import Server
 from tests.support.sampling import sampled

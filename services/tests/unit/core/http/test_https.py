@@ -6,9 +6,9 @@ import ssl
 
 import pytest
 
-from emporium._core.http.server import connection_table
-from emporium._core.http.server.connection_table import HANDSHAKE_GRACE_MS, HTTPS_WEIGHT, Timeouts
-from emporium._core.http.server.listener import Listener
+from emporium.core.http.server import connection_table
+from emporium.core.http.server.connection_table import HANDSHAKE_GRACE_MS, HTTPS_WEIGHT, Timeouts
+from emporium.core.http.server.listener import Listener
 from tests.support.certificates import needs_openssl
 from tests.support.in_memory.loop_server import Client, Server, TlsClient, tls_pair
 

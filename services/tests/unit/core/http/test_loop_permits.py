@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.ops.errors import Overloaded
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.ops.errors import Overloaded
 from tests.support.in_memory.loop_server import Loop
 
 

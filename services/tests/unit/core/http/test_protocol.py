@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
-from emporium._core.http.server.connection import UNREAD_BYTES
-from emporium._core.http.server.connection_table import State, Timeouts
+from emporium.core.http.server.connection import UNREAD_BYTES
+from emporium.core.http.server.connection_table import State, Timeouts
 from tests.support.in_memory.frontend import make_frontend
 from tests.support.in_memory.loop_server import SCHEMES, Echo, Server
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from emporium._core.http.overload.rates import KEY, PurchaseRate
-from emporium._core.ops.clock import ManualClock
+from emporium.core.http.overload.rates import KEY, PurchaseRate
+from emporium.core.ops.clock import ManualClock
 
 
 def test_a_client_above_its_rate_waits_and_others_dont() -> None:

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.http.overload.request_queue import (
+from emporium.core.http.overload.request_queue import (
     Line,
     Queued,
     QueuedRequest,
     RequestPermits,
     serving,
 )
-from emporium._core.http.process.health import Health, page
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.errors import Overloaded
-from emporium._core.ops.telemetry.metrics import Metrics
-from emporium._core.ops.telemetry.request_load import AT_CAPACITY_MS, REQUEST_LOAD, RequestLoad
+from emporium.core.http.process.health import Health, page
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.errors import Overloaded
+from emporium.core.ops.telemetry.metrics import Metrics
+from emporium.core.ops.telemetry.request_load import AT_CAPACITY_MS, REQUEST_LOAD, RequestLoad
 
 PATIENCE_MS = 2_500.0
 MOST_WAITING = 20

@@ -11,10 +11,10 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import StatusCode
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
-from emporium._core.http.web.logged_keys import loggable
-from emporium._core.http.web.request_spans import ROUTE, RequestSpans
-from emporium._core.ops.errors import OutcomeUnknown
-from emporium._core.ops.telemetry.tracing import Tracer
+from emporium.core.http.web.logged_keys import loggable
+from emporium.core.http.web.request_spans import ROUTE, RequestSpans
+from emporium.core.ops.errors import OutcomeUnknown
+from emporium.core.ops.telemetry.tracing import Tracer
 
 KEY = "the-key.of:an_order"
 
@@ -93,7 +93,7 @@ def test_an_error_has_only_the_digest_of_a_key() -> None:
 
 def test_an_error_in_a_trace_fails_no_request(monkeypatch: pytest.MonkeyPatch) -> None:
     """The SDK contains its own errors."""
-    monkeypatch.setattr("emporium._core.http.web.request_spans.quote", None)
-    monkeypatch.setattr("emporium._core.ops.telemetry.tracing.without_keys", None)
+    monkeypatch.setattr("emporium.core.http.web.request_spans.quote", None)
+    monkeypatch.setattr("emporium.core.ops.telemetry.tracing.without_keys", None)
     span = span_of("POST", "/v1/orders", "503 Service Unavailable", "/v1/orders")
     assert span.name == "POST /v1/orders"

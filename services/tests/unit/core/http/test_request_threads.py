@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from emporium._core.http.server.request_threads import RequestThreads
+from emporium.core.http.server.request_threads import RequestThreads
 from tests.support.waiting import eventually
 
 

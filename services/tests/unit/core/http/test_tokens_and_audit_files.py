@@ -8,16 +8,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._core.http.web import audit_fields, shared_tokens
-from emporium._core.http.web.application import make_app
-from emporium._core.http.web.limits import Limits
-from emporium._core.http.web.named_tokens import NamedTokens
-from emporium._core.http.web.validation import field_names
-from emporium._core.ops import watched_files
-from emporium._core.ops.telemetry.audit_log import BULK_RECORDS, LINE, MAX_SUMS, AuditLog
-from emporium._roles.frontend.api.bodies import fields
-from emporium._tools.admin.token_stores import TokenFile
+from emporium.admin.token_stores import TokenFile
+from emporium.cli.main import main
+from emporium.core.http.web import audit_fields, shared_tokens
+from emporium.core.http.web.application import make_app
+from emporium.core.http.web.limits import Limits
+from emporium.core.http.web.named_tokens import NamedTokens
+from emporium.core.http.web.validation import field_names
+from emporium.core.ops import watched_files
+from emporium.core.ops.telemetry.audit_log import BULK_RECORDS, LINE, MAX_SUMS, AuditLog
+from emporium.roles.frontend.api.bodies import fields
 
 ANN, BOB = f"ann manage {'a' * 64}\n", f"bob read {'b' * 64}\n"
 

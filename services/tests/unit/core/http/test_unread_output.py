@@ -6,7 +6,7 @@ import ssl
 
 import pytest
 
-from emporium._core.http.server.connection_table import State, Timeouts
+from emporium.core.http.server.connection_table import State, Timeouts
 from tests.support.in_memory.loop_server import SCHEMES, Server, tls_pair
 
 BODY = b"x" * 60_000
@@ -63,7 +63,7 @@ class Reader:
 @pytest.fixture(params=SCHEMES)
 def server(request, monkeypatch):
     """A server with room for ten unread bodies."""
-    monkeypatch.setattr("emporium._core.http.server.connection_table.UNSENT_BYTES", 10 * len(BODY))
+    monkeypatch.setattr("emporium.core.http.server.connection_table.UNSENT_BYTES", 10 * len(BODY))
     with Server(app, scheme=request.param) as made, contextlib.ExitStack() as made.sockets:
         yield made
 

@@ -3,9 +3,9 @@
 import gc
 import sys
 
-from emporium._core.http.web import web
-from emporium._core.http.web.application import make_app
-from emporium._core.http.web.loop_routes import LoopRoutes
+from emporium.core.http.web import web
+from emporium.core.http.web.application import make_app
+from emporium.core.http.web.loop_routes import LoopRoutes
 
 
 def test_a_long_path_or_query_is_not_kept():

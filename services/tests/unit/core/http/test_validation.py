@@ -6,11 +6,11 @@ import pytest
 from jsonschema import Draft202012Validator
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
-from emporium._core.http.web import web
-from emporium._core.http.web.validation import convert
-from emporium._core.ops.errors import BadRequest
-from emporium._roles.frontend.api.bodies import fields
-from emporium._roles.frontend.api.openapi import json_schemas
+from emporium.core.http.web import web
+from emporium.core.http.web.validation import convert
+from emporium.core.ops.errors import BadRequest
+from emporium.roles.frontend.api.bodies import fields
+from emporium.roles.frontend.api.openapi import json_schemas
 
 
 class Cart(Struct, forbid_unknown_fields=True):

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.leases`."""
+"""Tests of `emporium.core.leases`."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE
-from emporium._core.replication.messages import (
+from emporium.core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE
+from emporium.core.replication.messages import (
     Granted,
     Invalidate,
     Invalidated,

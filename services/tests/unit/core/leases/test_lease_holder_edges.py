@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE, group_of
-from emporium._core.replication.messages import Granted, Invalidate, NotGranted, Renew
+from emporium.core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE, group_of
+from emporium.core.replication.messages import Granted, Invalidate, NotGranted, Renew
 from tests.support.in_memory.lease_holder_bench import LEASE, SESSION, new_holder, offer, with_lease
 
 # --- what a holder that isn't in a session must not do ---

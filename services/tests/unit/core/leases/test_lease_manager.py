@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.leases.manager import MOST_HOLDERS
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.states import InvariantError
+from emporium.core.leases.manager import MOST_HOLDERS
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.states import InvariantError
 from tests.support.in_memory.lone_leader import KEYS, LoneLeader
 
 

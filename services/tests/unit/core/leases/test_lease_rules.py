@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS
-from emporium._core.replication import messages as m
-from emporium._core.replication.settings import DRIFT
+from emporium.core.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS
+from emporium.core.replication import messages as m
+from emporium.core.replication.settings import DRIFT
 from tests.support.in_memory.lone_leader import LEASE_MS, LoneLeader
 
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.ledger`."""
+"""Tests of `emporium.core.ledger`."""

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from emporium._core.ledger.json_text import dump
+from emporium.core.ledger.json_text import dump
 
 
 def plain(value: object) -> str:

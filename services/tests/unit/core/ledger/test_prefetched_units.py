@@ -5,13 +5,13 @@ from contextlib import closing
 
 import pytest
 
-from emporium._core.contracts.messages.events import Line, OrderChange
-from emporium._core.ledger.order_book import OrderBook, _units_key
-from emporium._core.ledger.sales import Ledger, keys_of_rows
-from emporium._core.ops.errors import JournalError
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots.rows import Rows, secondary_hash
-from emporium._core.storage.journal import Journal
+from emporium.core.contracts.messages.events import Line, OrderChange
+from emporium.core.ledger.order_book import OrderBook, _units_key
+from emporium.core.ledger.sales import Ledger, keys_of_rows
+from emporium.core.ops.errors import JournalError
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots.rows import Rows, secondary_hash
+from emporium.core.storage.journal import Journal
 
 CUSTOMERS = [f"c{number}" for number in range(70)]
 

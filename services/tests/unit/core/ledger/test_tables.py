@@ -6,17 +6,17 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import Sale
-from emporium._core.ledger.order_book import OrderBook
-from emporium._core.ledger.tables import order_lines
-from emporium._core.node import table_writer
-from emporium._core.node.table_writer import PAGES, TableWriter
-from emporium._core.ops.errors import NotServing
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.editions import find_edition
-from emporium._roles.order import audit_queries
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
+from emporium.core.contracts.messages.catalog_requests import Sale
+from emporium.core.ledger.order_book import OrderBook
+from emporium.core.ledger.tables import order_lines
+from emporium.core.node import table_writer
+from emporium.core.node.table_writer import PAGES, TableWriter
+from emporium.core.ops.errors import NotServing
+from emporium.editions import find_edition
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.order import audit_queries
 from tests.support.fakes.fake_context import Replica
 from tests.support.in_memory.catalog_data import open_catalog, take
 from tests.support.in_memory.paired_states import PairedStates

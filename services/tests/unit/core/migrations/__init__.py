@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.migrations`."""
+"""Tests of `emporium.core.migrations`."""

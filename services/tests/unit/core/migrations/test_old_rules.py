@@ -6,12 +6,12 @@ import sys
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import MOST_STOCK, STOCK_LIMIT, TakeRefused
-from emporium._core.migrations import commands, states
-from emporium._core.replication import wire
-from emporium._core.replication.log.migrated import MigratedCommand
-from emporium._roles.catalog.idempotency.refusals import KEEP_MS
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, STOCK_LIMIT, TakeRefused
+from emporium.core.migrations import commands, states
+from emporium.core.replication import wire
+from emporium.core.replication.log.migrated import MigratedCommand
+from emporium.roles.catalog.idempotency.refusals import KEEP_MS
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium_tools.releases import checkout
 
 LIMIT = 200

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from emporium._core.contracts.rules.attribute_kinds import declared
-from emporium._core.contracts.rules.attributes import ItemAttributes, OrderAttributes
+from emporium.core.contracts.rules.attribute_kinds import declared
+from emporium.core.contracts.rules.attributes import ItemAttributes, OrderAttributes
 from tests.fixtures.record_layouts import layouts
 from tests.support.old_data import FIXTURES
 

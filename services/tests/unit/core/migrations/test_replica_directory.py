@@ -9,20 +9,20 @@ import sys
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.migrations import states, translation
-from emporium._core.ops.errors import DataFolderInUse, DiskFull, JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.core import Core
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage import restore
-from emporium._core.storage.data_folder import AMNESIAC, INTACT, locked
-from emporium._core.storage.journal import Journal, connect
-from emporium._core.storage.journal_rows import checksum
-from emporium._core.storage.row_table import RowsOfFile
-from emporium._roles.catalog.idempotency.refusals import Refusals
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._tools.admin.inspect.replay import read_log, replay
+from emporium.admin.inspect.replay import read_log, replay
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.migrations import states, translation
+from emporium.core.ops.errors import DataFolderInUse, DiskFull, JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.core import Core
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage import restore
+from emporium.core.storage.data_folder import AMNESIAC, INTACT, locked
+from emporium.core.storage.journal import Journal, connect
+from emporium.core.storage.journal_rows import checksum
+from emporium.core.storage.row_table import RowsOfFile
+from emporium.roles.catalog.idempotency.refusals import Refusals
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.restarts import row_texts
 from tests.support.old_data import contents, start, unpack
 from tests.support.processes.up_process import SERVICES

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.net`."""
+"""Tests of `emporium.core.net`."""

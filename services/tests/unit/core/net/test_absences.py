@@ -7,12 +7,12 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from emporium._core.contracts.health.absence import Absence
-from emporium._core.net import absences
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.streams import credentials_of
-from emporium._core.ops.clock import ManualClock
+from emporium.core.contracts.health.absence import Absence
+from emporium.core.net import absences
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.streams import credentials_of
+from emporium.core.ops.clock import ManualClock
 from tests.support.loopback import FRONTEND, SECRET, listening
 from tests.support.waiting import eventually
 

@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.net.connection_manager import credentials_from
-from emporium._core.net.frames import Peer
-from emporium._core.net.streams import Credentials, credentials_of
-from emporium._core.ops.config.settings import read
-from emporium._core.ops.watched_files import problems
-from emporium._core.replication.messages import Renew
+from emporium.core.net.connection_manager import credentials_from
+from emporium.core.net.frames import Peer
+from emporium.core.net.streams import Credentials, credentials_of
+from emporium.core.ops.config.settings import read
+from emporium.core.ops.watched_files import problems
+from emporium.core.replication.messages import Renew
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.loopback import SECRET, dialling, listening
 from tests.support.waiting import eventually, never
@@ -30,8 +30,8 @@ pytestmark = needs_openssl
 @pytest.fixture(name="authority")
 def the_authority(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Authority:
     """The store's own. Its certificates stay out of later tests' metrics."""
-    monkeypatch.setattr("emporium._core.ops.certificate_files._in_use", {})
-    monkeypatch.setattr("emporium._core.ops.watched_files._watched", weakref.WeakValueDictionary())
+    monkeypatch.setattr("emporium.core.ops.certificate_files._in_use", {})
+    monkeypatch.setattr("emporium.core.ops.watched_files._watched", weakref.WeakValueDictionary())
     return Authority(tmp_path / "authority")
 
 

@@ -9,16 +9,16 @@ from contextlib import contextmanager
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.net import connection_manager
-from emporium._core.net.connection_manager import ConnectionManager, build_connections
-from emporium._core.net.frames import Answered, Ask
-from emporium._core.net.streams import Stream
-from emporium._core.ops.config.settings import read
-from emporium._core.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
-from emporium._core.ops.telemetry import logs
-from emporium._core.replication.heartbeats.vital_signs import VITALS_VERSION, Vitals
-from emporium._core.replication.messages import Heartbeat
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.net import connection_manager
+from emporium.core.net.connection_manager import ConnectionManager, build_connections
+from emporium.core.net.frames import Answered, Ask
+from emporium.core.net.streams import Stream
+from emporium.core.ops.config.settings import read
+from emporium.core.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
+from emporium.core.ops.telemetry import logs
+from emporium.core.replication.heartbeats.vital_signs import VITALS_VERSION, Vitals
+from emporium.core.replication.messages import Heartbeat
 from tests.support.loopback import Listener, dialling, listening
 from tests.support.waiting import eventually, never
 

@@ -4,11 +4,11 @@ import socket
 
 import pytest
 
-from emporium._core.net.decimals_proof import PricedCredentials
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import FrameError, Peer, Versions
-from emporium._core.net.handshake import Handshake
-from emporium._core.net.streams import Credentials
+from emporium.core.net.decimals_proof import PricedCredentials
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import FrameError, Peer, Versions
+from emporium.core.net.handshake import Handshake
+from emporium.core.net.streams import Credentials
 
 YEN, EURO = (PricedCredentials((b"secret",), decimals=each) for each in (0, 2))
 ROTATING = PricedCredentials((b"new", b"secret"), decimals=0)

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.contracts.messages.fault_requests import (
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,
@@ -17,12 +17,12 @@ from emporium._core.contracts.messages.fault_requests import (
     SlowDisk,
     StreamFault,
 )
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Versions
-from emporium._core.net.streams import credentials_of
-from emporium._core.net.transport import Identity, StreamTransport
-from emporium._core.ops.clock import SYSTEM
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Versions
+from emporium.core.net.streams import credentials_of
+from emporium.core.net.transport import Identity, StreamTransport
+from emporium.core.ops.clock import SYSTEM
 from tests.support.loopback import CATALOG, SECRET, dialling
 from tests.support.waiting import eventually
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.net.faults import FaultRule, FaultTable
+from emporium.core.net.faults import FaultRule, FaultTable
 from tests.support.waiting import eventually
 
 

@@ -11,9 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.net import frames
-from emporium._core.net.frames import (
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.net import frames
+from emporium.core.net.frames import (
     FROM_ACCEPTOR,
     FROM_CONNECTOR,
     Ask,

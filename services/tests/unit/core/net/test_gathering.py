@@ -7,11 +7,11 @@ from typing import cast
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.net import frames, gathering, streams
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Ask, MessageAuthenticator
-from emporium._core.replication.messages import Renew
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.net import frames, gathering, streams
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Ask, MessageAuthenticator
+from emporium.core.replication.messages import Renew
 from tests.support.loopback import CATALOG, FRONTEND
 
 CALLS = [Ask(n, 1_000.0, "", QueryItem(f"line\nbreak {n}", "local")) for n in range(5)]

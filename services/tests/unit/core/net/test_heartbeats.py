@@ -5,13 +5,13 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer
-from emporium._core.net.streams import credentials_of
-from emporium._core.net.transport import Identity, StreamTransport
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication.messages import Heartbeat
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer
+from emporium.core.net.streams import credentials_of
+from emporium.core.net.transport import Identity, StreamTransport
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication.messages import Heartbeat
 
 HEARTBEAT = Heartbeat("", 0, "i0", 1, 1, 1, *[False] * 6, 0, 0, "g")
 

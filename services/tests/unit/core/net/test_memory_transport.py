@@ -6,24 +6,24 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from emporium._core.contracts.messages.catalog_requests import ChangeItem, ItemChanged, QueryItem
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.net.faults import FaultRule
-from emporium._core.net.frames import Peer
-from emporium._core.net.memory_transport import MemoryNetwork, MemoryTransport
-from emporium._core.net.transport import Identity
-from emporium._core.node.driver import Driver
-from emporium._core.node.node import Node
-from emporium._core.node.replica import Waiter
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.ops.telemetry.metrics import ReplicaMetrics
-from emporium._core.replication.core import Core
-from emporium._core.replication.effects import Request
-from emporium._core.replication.messages import Granted, Renew
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.memory_journal import MemoryJournal
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.messages.catalog_requests import ChangeItem, ItemChanged, QueryItem
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.net.faults import FaultRule
+from emporium.core.net.frames import Peer
+from emporium.core.net.memory_transport import MemoryNetwork, MemoryTransport
+from emporium.core.net.transport import Identity
+from emporium.core.node.driver import Driver
+from emporium.core.node.node import Node
+from emporium.core.node.replica import Waiter
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.ops.telemetry.metrics import ReplicaMetrics
+from emporium.core.replication.core import Core
+from emporium.core.replication.effects import Request
+from emporium.core.replication.messages import Granted, Renew
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.memory_journal import MemoryJournal
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import DATA
 from tests.support.waiting import eventually, never
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer
-from emporium._core.net.streams import credentials_of
-from emporium._core.net.transport import Identity, StreamTransport
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication.effects import Nominated
-from emporium._core.replication.messages import Nominate
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer
+from emporium.core.net.streams import credentials_of
+from emporium.core.net.transport import Identity, StreamTransport
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication.effects import Nominated
+from emporium.core.replication.messages import Nominate
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, dialling
 from tests.support.waiting import eventually
 

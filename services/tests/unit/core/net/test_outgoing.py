@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages import failures
-from emporium._core.contracts.messages.catalog_requests import ItemList, ItemView, QueryTopic
-from emporium._core.net import frames, outgoing
-from emporium._core.net.frames import Answered, Ask
-from emporium._core.net.outgoing import SILENCE_MS, Outgoing
-from emporium._core.net.transport import StreamCorrelationId
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication.messages import Envelope, StaleEpoch, TimeoutNow
+from emporium.core.contracts.messages import failures
+from emporium.core.contracts.messages.catalog_requests import ItemList, ItemView, QueryTopic
+from emporium.core.net import frames, outgoing
+from emporium.core.net.frames import Answered, Ask
+from emporium.core.net.outgoing import SILENCE_MS, Outgoing
+from emporium.core.net.transport import StreamCorrelationId
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication.messages import Envelope, StaleEpoch, TimeoutNow
 from tests.support.in_memory.core_script import Group
 
 HUGE = Envelope("g", 0, "a", TimeoutNow(1, 1, (("h" * 9_000_000, 1.0),)))

@@ -6,15 +6,15 @@ from collections.abc import Callable
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import FollowLedger, LedgerPart, Sale
-from emporium._core.net.connection_manager import Addresses, ConnectionManager
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer, Push
-from emporium._core.net.memory_transport import MemoryNetwork, MemoryTransport
-from emporium._core.net.streams import credentials_of
-from emporium._core.net.transport import Identity, StreamTransport
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication.effects import Pushed
+from emporium.core.contracts.messages.catalog_requests import FollowLedger, LedgerPart, Sale
+from emporium.core.net.connection_manager import Addresses, ConnectionManager
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer, Push
+from emporium.core.net.memory_transport import MemoryNetwork, MemoryTransport
+from emporium.core.net.streams import credentials_of
+from emporium.core.net.transport import Identity, StreamTransport
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication.effects import Pushed
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, dialling
 from tests.support.waiting import eventually
 

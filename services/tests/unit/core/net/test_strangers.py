@@ -13,16 +13,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.net import frames, internal_server
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import FrameError, Peer
-from emporium._core.net.handshake import Handshake
-from emporium._core.net.streams import credentials_of
-from emporium._core.ops import descriptors
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.ops.permits import ConnectionPermits
-from emporium._core.replication.messages import Renew
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.net import frames, internal_server
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import FrameError, Peer
+from emporium.core.net.handshake import Handshake
+from emporium.core.net.streams import credentials_of
+from emporium.core.ops import descriptors
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.ops.permits import ConnectionPermits
+from emporium.core.replication.messages import Renew
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, Gate, dialling, listening
 from tests.support.waiting import eventually
 

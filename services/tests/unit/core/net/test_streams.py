@@ -10,19 +10,19 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.net import frames, streams
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.connector import probe
-from emporium._core.net.faults import FaultRule, FaultTable
-from emporium._core.net.frames import Answered, Ask, FrameError, Peer
-from emporium._core.net.handshake import Handshake
-from emporium._core.net.internal_server import InternalServer
-from emporium._core.net.streams import Credentials, Stream, credentials_of
-from emporium._core.ops.clock import SYSTEM, ManualClock
-from emporium._core.ops.errors import FatalError
-from emporium._core.replication.messages import NotGranted, Renew
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.net import frames, streams
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.connector import probe
+from emporium.core.net.faults import FaultRule, FaultTable
+from emporium.core.net.frames import Answered, Ask, FrameError, Peer
+from emporium.core.net.handshake import Handshake
+from emporium.core.net.internal_server import InternalServer
+from emporium.core.net.streams import Credentials, Stream, credentials_of
+from emporium.core.ops.clock import SYSTEM, ManualClock
+from emporium.core.ops.errors import FatalError
+from emporium.core.replication.messages import NotGranted, Renew
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, Gate, dialling, listening
 from tests.support.waiting import eventually, never
 
@@ -245,7 +245,7 @@ def test_a_connector_logs_the_peers_name_if_an_unexpected_replica_answers_at_the
 def test_a_silent_connector_is_closed_after_the_handshake_timeout(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("emporium._core.net.internal_server.HANDSHAKE_MS", 50.0)
+    monkeypatch.setattr("emporium.core.net.internal_server.HANDSHAKE_MS", 50.0)
     with listening() as listener, dial(listener.server.port) as connection:
         assert isinstance(receive_record(connection), frames.Challenge)
         assert connection.recv(1) == b""
@@ -284,7 +284,7 @@ def test_a_closed_server_refuses_connections_and_can_restart_on_its_port() -> No
 def test_a_port_in_use_is_a_fatal_error_that_names_the_address(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("emporium._core.net.internal_server.BIND_PATIENCE_MS", 0.0)
+    monkeypatch.setattr("emporium.core.net.internal_server.BIND_PATIENCE_MS", 0.0)
     with listening() as listener:
         second = InternalServer(
             CATALOG,

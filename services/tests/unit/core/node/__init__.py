@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.node`."""
+"""Tests of `emporium.core.node`."""

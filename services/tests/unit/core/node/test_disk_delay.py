@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from emporium._core.net.faults import FaultTable
-from emporium._core.node.disk_delay import DelayedJournal
-from emporium._core.ops.clock import ManualClock
-from emporium._core.replication.effects import Persist
+from emporium.core.net.faults import FaultTable
+from emporium.core.node.disk_delay import DelayedJournal
+from emporium.core.ops.clock import ManualClock
+from emporium.core.replication.effects import Persist
 
 
 class Written(list[Persist]):

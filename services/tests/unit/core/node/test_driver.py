@@ -8,15 +8,15 @@ import threading
 import pytest
 from msgspec import structs
 
-from emporium._core.contracts.messages import failures
-from emporium._core.net import gathering
-from emporium._core.node import driver as driver_module
-from emporium._core.node.driver import DriverSettings
-from emporium._core.node.replica import Waiter
-from emporium._core.ops import errors
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.ops.lifecycle import Lifecycle
-from emporium._core.replication.effects import (
+from emporium.core.contracts.messages import failures
+from emporium.core.net import gathering
+from emporium.core.node import driver as driver_module
+from emporium.core.node.driver import DriverSettings
+from emporium.core.node.replica import Waiter
+from emporium.core.ops import errors
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.ops.lifecycle import Lifecycle
+from emporium.core.replication.effects import (
     Call,
     CallReply,
     Effects,
@@ -30,8 +30,8 @@ from emporium._core.replication.effects import (
     ShutDown,
     VotedFor,
 )
-from emporium._core.replication.heartbeats.vital_signs import Vitals
-from emporium._core.replication.messages import Envelope, Heartbeat, StaleEpoch
+from emporium.core.replication.heartbeats.vital_signs import Vitals
+from emporium.core.replication.messages import Envelope, Heartbeat, StaleEpoch
 from tests.support.in_memory.driven_world import (
     HEARTBEAT,
     QUERY,

@@ -7,17 +7,17 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._core.contracts.messages.replica_gauges import (
+from emporium.core.contracts.messages.replica_gauges import (
     GAUGES_VERSION,
     ArchiveGauges,
     ReplicaCondition,
     ReplicaGauges,
 )
-from emporium._core.net.frames import Peer
-from emporium._core.node import gauges
-from emporium._core.ops.clock import ManualClock
-from emporium._core.replication import wire
-from emporium._roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.core.net.frames import Peer
+from emporium.core.node import gauges
+from emporium.core.ops.clock import ManualClock
+from emporium.core.replication import wire
+from emporium.roles.frontend.monitor.fault_watch import FaultWatch
 from tests.support.in_memory.frontend import make_frontend
 
 STATUS = {"disk_free_bytes": 5, "disk_size_bytes": 9, "clock_offset_seconds": 1.5}

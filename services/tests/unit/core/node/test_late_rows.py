@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
-from emporium._core.node import replica
-from emporium._core.node.row_copying import FEWEST, lacks_many
-from emporium._core.ops.errors import NotServing
+from emporium.core.node import replica
+from emporium.core.node.row_copying import FEWEST, lacks_many
+from emporium.core.ops.errors import NotServing
 from tests.support.in_memory.driven_world import Folder, World, handled
 from tests.support.waiting import eventually
 

@@ -4,10 +4,10 @@ from pkgutil import resolve_name
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.messages.reports import ReadSales
-from emporium._core.ops import errors
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.messages.reports import ReadSales
+from emporium.core.ops import errors
 from tests.support.in_memory.wired_shop import WiredShop, cart, edit
 
 
@@ -49,10 +49,10 @@ def failed(reply):
 @pytest.mark.parametrize(
     "name",
     [
-        "_roles.order.service.OrderService._lines",
-        "_roles.catalog.state_machine.CatalogState.known",
-        "_roles.catalog.orders.sale_rule.SaleRule.rejection",
-        "_roles.catalog.state_machine.CatalogState.copies_of",
+        "roles.order.service.OrderService._lines",
+        "roles.catalog.state_machine.CatalogState.known",
+        "roles.catalog.orders.sale_rule.SaleRule.rejection",
+        "roles.catalog.state_machine.CatalogState.copies_of",
     ],
 )
 def test_only_one_order_of_a_batch_fails(store, inject, monkeypatch, name, order):
@@ -68,13 +68,13 @@ def test_only_one_order_of_a_batch_fails(store, inject, monkeypatch, name, order
 
 def test_a_failed_prefetch_is_left_to_the_requests(store, inject):
     """The shared lookup is only an optimization."""
-    inject("_roles.catalog.state_machine.CatalogState.prefetch")
+    inject("roles.catalog.state_machine.CatalogState.prefetch")
     assert store.ask(cart(("b", 1))).order.number == 1
 
 
 def test_a_failed_large_write_gives_up_its_turn(store, inject):
     """Otherwise the second write would wait forever."""
-    inject("_roles.catalog.state_machine.CatalogState.known")
+    inject("roles.catalog.state_machine.CatalogState.known")
     edits = tuple(shop.ItemEdit(item, price=1) for item in ("b", *map(str, range(200))))
     for _ in range(2):
         assert failed(store.operate(shop.EditItems("large", edits)))
@@ -83,7 +83,7 @@ def test_a_failed_large_write_gives_up_its_turn(store, inject):
 def test_a_failed_report_counts_no_order_twice(store, inject, monkeypatch):
     """The tally outlives the request."""
     store.race(cart(("a", 1)), cart(("b", 1)))
-    inject("_core.ledger.sales_tally.SalesTally._count_order")
+    inject("core.ledger.sales_tally.SalesTally._count_order")
     query = ReadSales(now=0, last_s=60, utc_offset_s=0, items=())
     assert failed(store.ask(query))
     monkeypatch.undo()
@@ -93,10 +93,10 @@ def test_a_failed_report_counts_no_order_twice(store, inject, monkeypatch):
 @pytest.mark.parametrize(
     ("name", "error"),
     [
-        ("_roles.order.submissions.Submissions._attempt", KeyError),
-        ("_roles.catalog.service.CatalogService._commit_order", KeyError),
-        ("_roles.catalog.service.CatalogService._reply", KeyError),
-        ("_roles.catalog.state_machine.CatalogState.known", errors.Corrupt),
+        ("roles.order.submissions.Submissions._attempt", KeyError),
+        ("roles.catalog.service.CatalogService._commit_order", KeyError),
+        ("roles.catalog.service.CatalogService._reply", KeyError),
+        ("roles.catalog.state_machine.CatalogState.known", errors.Corrupt),
     ],
 )
 def test_an_error_after_a_change_or_of_the_disk_stops_the_replica(store, inject, name, error):
@@ -108,6 +108,6 @@ def test_an_error_after_a_change_or_of_the_disk_stops_the_replica(store, inject,
 
 def test_an_error_after_a_proposal_stops_the_replica(store, inject):
     """The handler need not declare this change."""
-    inject("_roles.catalog.service.CatalogService._reply")
+    inject("roles.catalog.service.CatalogService._reply")
     with pytest.raises(KeyError):
         store.operate(edit("b", price=1))

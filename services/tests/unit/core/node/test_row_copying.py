@@ -10,20 +10,20 @@ from typing import cast
 
 import pytest
 
-from emporium._core.ledger.sales import keys_of_rows
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer
-from emporium._core.node import row_copying
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.settings import ReplicaSettings
-from emporium._core.ops.errors import FatalError, TimedOut
-from emporium._core.ops.lifecycle import PROCESS
-from emporium._core.replication.messages import CopyRows
-from emporium._core.storage import row_copy
-from emporium._core.storage.journal import RESTORED_ROWS
-from emporium._core.storage.row_copy import RowSource
-from emporium._lab.bench.large_stores.sold_store import write_sold_store
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.ledger.sales import keys_of_rows
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer
+from emporium.core.node import row_copying
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.settings import ReplicaSettings
+from emporium.core.ops.errors import FatalError, TimedOut
+from emporium.core.ops.lifecycle import PROCESS
+from emporium.core.replication.messages import CopyRows
+from emporium.core.storage import row_copy
+from emporium.core.storage.journal import RESTORED_ROWS
+from emporium.core.storage.row_copy import RowSource
+from emporium.lab.bench.large_stores.sold_store import write_sold_store
+from emporium.local.folder import StoreFolder
 
 SALES, OWN, FIVE = 300, 1, 5
 Source = Callable[[CopyRows], object]

@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import ItemFound, QueryItem
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.node import shares
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import ItemFound, QueryItem
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.node import shares
 from tests.support.in_memory.wired_shop import WiredShop, cart
 
 SEARCH = shop.SearchItems("a", "", "local")

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._core.node.stalls import Stalls
+from emporium.core.node.stalls import Stalls
 
 HEALTHY = {"leading": False, "serving": True, "caught_up": True, "lag_entries": 0}
 

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from emporium._core.contracts.messages.catalog_requests import AskDigest, QueryItem
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.rules.limits import LOCAL
-from emporium._core.node import store_delay
-from emporium._core.node.node import Context
-from emporium._core.node.store_delay import DelayedService
-from emporium._core.replication.effects import Request
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.catalog_requests import AskDigest, QueryItem
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.rules.limits import LOCAL
+from emporium.core.node import store_delay
+from emporium.core.node.node import Context
+from emporium.core.node.store_delay import DelayedService
+from emporium.core.replication.effects import Request
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import Replica
 from tests.support.in_memory.catalog_data import open_catalog, take_stock
 

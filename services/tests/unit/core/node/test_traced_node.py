@@ -11,16 +11,16 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import StatusCode
 
-from emporium._core.contracts.messages.carried_trace import CarriedTrace
-from emporium._core.contracts.messages.catalog_requests import BUY, RequestTake, Take, TakeStock
-from emporium._core.contracts.messages.failures import NotLeader, OutcomeUnknown, Unavailable
-from emporium._core.contracts.messages.order_requests import Purchase, PurchaseRefused
-from emporium._core.node import traced_node
-from emporium._core.node.traced_node import TracedNode
-from emporium._core.ops.telemetry.tracing import Tracer
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Effects, Persist, Pushed, Reply, Request
-from emporium._core.replication.messages import COMMAND, Entry, Invalidate
+from emporium.core.contracts.messages.carried_trace import CarriedTrace
+from emporium.core.contracts.messages.catalog_requests import BUY, RequestTake, Take, TakeStock
+from emporium.core.contracts.messages.failures import NotLeader, OutcomeUnknown, Unavailable
+from emporium.core.contracts.messages.order_requests import Purchase, PurchaseRefused
+from emporium.core.node import traced_node
+from emporium.core.node.traced_node import TracedNode
+from emporium.core.ops.telemetry.tracing import Tracer
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Effects, Persist, Pushed, Reply, Request
+from emporium.core.replication.messages import COMMAND, Entry, Invalidate
 
 CONTEXT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 TAKE = TakeStock("4", 1, BUY, "a-request-id", "group", 1, 0)

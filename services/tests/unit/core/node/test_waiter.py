@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from emporium._core.node.replica import Waiter
+from emporium.core.node.replica import Waiter
 
 
 def test_a_waiter_that_two_threads_answer_takes_the_first() -> None:

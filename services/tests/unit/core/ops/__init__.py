@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.ops`."""
+"""Tests of `emporium.core.ops`."""

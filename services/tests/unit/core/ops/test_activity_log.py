@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.errors import SettingsError
-from emporium._core.ops.telemetry import activity_log
-from emporium._core.ops.telemetry.activity_log import ActivityLog, file_name, open_log
+from emporium.core.ops.errors import SettingsError
+from emporium.core.ops.telemetry import activity_log
+from emporium.core.ops.telemetry.activity_log import ActivityLog, file_name, open_log
 
 
 class Gate(io.StringIO):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.ops.clock import SYSTEM, Clock, ManualClock
+from emporium.core.ops.clock import SYSTEM, Clock, ManualClock
 
 
 def test_the_system_clock_never_goes_back() -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from prometheus_client import Histogram
 
-from emporium._core.ops.telemetry.deferred import MAX_DEFERRED, DeferredUpdates
-from emporium._core.ops.telemetry.metrics import SECONDS, Metrics, ReplicaMetrics
+from emporium.core.ops.telemetry.deferred import MAX_DEFERRED, DeferredUpdates
+from emporium.core.ops.telemetry.metrics import SECONDS, Metrics, ReplicaMetrics
 
 
 def histogram_counts(metrics: Metrics) -> list[float]:

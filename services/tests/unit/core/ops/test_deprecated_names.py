@@ -5,8 +5,8 @@ import json
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._core.http.process.health import Health, page
-from emporium._core.ops.telemetry.metrics import Metrics, ReplicaMetrics
+from emporium.core.http.process.health import Health, page
+from emporium.core.ops.telemetry.metrics import Metrics, ReplicaMetrics
 
 COUNTS = "hits misses fills fills_refused invalidated grants sessions lapses granter".split()
 REPLICA = {

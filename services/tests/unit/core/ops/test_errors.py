@@ -6,8 +6,8 @@ import inspect
 
 import pytest
 
-from emporium._core.contracts.messages import failures
-from emporium._core.ops import errors
+from emporium.core.contracts.messages import failures
+from emporium.core.ops import errors
 
 
 def every_class() -> list[type[errors.EmporiumError]]:

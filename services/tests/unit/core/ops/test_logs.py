@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from emporium._core.ops.telemetry import logs
+from emporium.core.ops.telemetry import logs
 
 
 @pytest.fixture

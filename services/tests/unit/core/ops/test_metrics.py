@@ -14,14 +14,14 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._core.http.process import health
-from emporium._core.http.process.health import Health, HealthServer
-from emporium._core.ops import descriptors
-from emporium._core.ops.errors import FatalError
-from emporium._core.ops.permits import ConnectionPermits
-from emporium._core.ops.telemetry import meanings
-from emporium._core.ops.telemetry.metrics import OUTCOMES, FrontendMetrics, Metrics, ReplicaMetrics
-from emporium._core.ops.version import VERSION
+from emporium.core.http.process import health
+from emporium.core.http.process.health import Health, HealthServer
+from emporium.core.ops import descriptors
+from emporium.core.ops.errors import FatalError
+from emporium.core.ops.permits import ConnectionPermits
+from emporium.core.ops.telemetry import meanings
+from emporium.core.ops.telemetry.metrics import OUTCOMES, FrontendMetrics, Metrics, ReplicaMetrics
+from emporium.core.ops.version import VERSION
 from tests.support.waiting import eventually
 
 DEADLINE_S = 10.0

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.paths import exists
+from emporium.core.ops.paths import exists
 
 
 def test_only_an_absent_file_is_missing(tmp_path, monkeypatch):

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 import uuid
 
-from emporium._core.ops.random_ids import new_request_id
-from emporium._core.replication.snapshots.rows import key_hash
+from emporium.core.ops.random_ids import new_request_id
+from emporium.core.replication.snapshots.rows import key_hash
 
 NEAR = 42 + 4  # bits of the index value: those of the hash, then 256 ms for each step
 

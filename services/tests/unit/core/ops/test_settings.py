@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.config import settings
-from emporium._core.ops.config.setting_kinds import Address
-from emporium._core.ops.errors import SettingsError
-from emporium._roles.order.known_orders import answers_when_sold
+from emporium.core.ops.config import settings
+from emporium.core.ops.config.setting_kinds import Address
+from emporium.core.ops.errors import SettingsError
+from emporium.roles.order.known_orders import answers_when_sold
 
 ROLES = ("catalog", "order", "cache", "frontend", "client")
 SECRET = "a secret of enough letters"

@@ -6,8 +6,8 @@ import threading
 
 import pytest
 
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.ticker import Ticker
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.ticker import Ticker
 from tests.support.waiting import eventually
 
 

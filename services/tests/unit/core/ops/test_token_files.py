@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium._core.ops.config.setting_kinds import PEER_SECRETS, secret_lines
-from emporium._core.ops.config.token_files import token_to_send
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.ops.config.setting_kinds import PEER_SECRETS, secret_lines
+from emporium.core.ops.config.token_files import token_to_send
+from emporium.local.folder import StoreFolder
 
 NEW, OLD = "new-token-0123456789", "old-token-0123456789"
 NOTE = "Added alice (manage). This token is shown only once."

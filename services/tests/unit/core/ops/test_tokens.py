@@ -7,13 +7,13 @@ from itertools import combinations
 import pytest
 from flask import Flask
 
-from emporium._core.http.web import access, web
-from emporium._core.net.connection_manager import credentials_from
-from emporium._core.ops.config.settings import read
-from emporium._core.ops.errors import SettingsError, TooMany
-from emporium._tools.admin import upgrade
-from emporium._tools.local.errors import LocalError
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin import upgrade
+from emporium.core.http.web import access, web
+from emporium.core.net.connection_manager import credentials_from
+from emporium.core.ops.config.settings import read
+from emporium.core.ops.errors import SettingsError, TooMany
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
 
 NEW = "a-new-token-0123456789"
 RANKS = ("operator", "manage", "sell", "read")

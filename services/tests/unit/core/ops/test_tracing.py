@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from emporium._core.ops.errors import SettingsError
-from emporium._core.ops.telemetry import tracing
+from emporium.core.ops.errors import SettingsError
+from emporium.core.ops.telemetry import tracing
 
 COLLECTOR = {"OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:4318"}
 

@@ -1,6 +1,6 @@
 """Timeouts of waits on the event loop."""
 
-from emporium._core.ops.coroutines import Wakeup
+from emporium.core.ops.coroutines import Wakeup
 from tests.support.in_memory.loop_server import Loop
 
 HOUR_MS = 3_600_000

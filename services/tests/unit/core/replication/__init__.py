@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication`."""
+"""Tests of `emporium.core.replication`."""

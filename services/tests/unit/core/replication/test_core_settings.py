@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.settings import CoreSettings
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.settings import CoreSettings
 from tests.support.in_memory.lone_leader import LoneLeader
 
 FINE: dict[str, Any] = {"role": "catalog", "replica": 0, "members": (0, 1, 2)}

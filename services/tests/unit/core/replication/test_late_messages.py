@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.heartbeats import status
-from emporium._core.replication.log.log import Log
-from emporium._core.replication.membership.voters import addition, removal
-from emporium._core.replication.state import ReplicaState
-from emporium._core.replication.states import InvariantError, State
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.heartbeats import status
+from emporium.core.replication.log.log import Log
+from emporium.core.replication.membership.voters import addition, removal
+from emporium.core.replication.state import ReplicaState
+from emporium.core.replication.states import InvariantError, State
 from tests.support.in_memory.core_script import Group, Process
 from tests.unit.core.replication.test_group_rules import answers, group, leaders
 

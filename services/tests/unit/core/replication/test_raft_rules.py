@@ -6,12 +6,12 @@ import json
 import re
 from pathlib import Path
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.election.election import Election
-from emporium._core.replication.election.policies.raft import Raft
-from emporium._core.replication.log.applier import Applier
-from emporium._core.replication.state import ReplicaState
-from emporium._core.replication.states import State
+from emporium.core.replication import messages as m
+from emporium.core.replication.election.election import Election
+from emporium.core.replication.election.policies.raft import Raft
+from emporium.core.replication.log.applier import Applier
+from emporium.core.replication.state import ReplicaState
+from emporium.core.replication.states import State
 from tests.simulation.plan import plan_of
 from tests.simulation.run import run_seed
 from tests.support.in_memory.core_script import Group, blocks

@@ -8,13 +8,13 @@ from collections.abc import Container
 
 import pytest
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication.core import Core
-from emporium._core.replication.effects import Durable
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.snapshots.rows import NoTable, Rows
-from emporium._core.replication.state_machine import Outcome
-from emporium._core.replication.states import TRANSITIONS, InvariantError, State, diagram
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication.core import Core
+from emporium.core.replication.effects import Durable
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.snapshots.rows import NoTable, Rows
+from emporium.core.replication.state_machine import Outcome
+from emporium.core.replication.states import TRANSITIONS, InvariantError, State, diagram
 
 
 class Nothing:

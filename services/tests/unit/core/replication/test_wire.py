@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages import (
+from emporium.core.contracts.messages import (
     cache_requests,
     catalog_requests,
     events,
@@ -18,19 +18,19 @@ from emporium._core.contracts.messages import (
     order_requests,
     shop_requests,
 )
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     Change,
     ChangeItem,
     Sale,
     Take,
     TakeStock,
 )
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.contracts.rules.attributes import ItemAttributes, OrderAttributes
-from emporium._core.replication import messages
-from emporium._core.replication.log.log import chain_hash
-from emporium._core.replication.messages import Append, Entry, Envelope, Invalidate, Renew
-from emporium._core.replication.wire import Record, WireError, decode, encode, from_plain
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.contracts.rules.attributes import ItemAttributes, OrderAttributes
+from emporium.core.replication import messages
+from emporium.core.replication.log.log import chain_hash
+from emporium.core.replication.messages import Append, Entry, Envelope, Invalidate, Renew
+from emporium.core.replication.wire import Record, WireError, decode, encode, from_plain
 
 MODULES = (
     messages,

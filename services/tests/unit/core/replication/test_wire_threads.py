@@ -6,7 +6,7 @@ import sys
 # Evaluating the annotation starts a second decoder while msgspec is still analyzing `Outer`.
 PROGRAM = """
 import threading
-from emporium._core.replication import wire
+from emporium.core.replication import wire
 
 decoded = []
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.storage`."""
+"""Tests of `emporium.core.storage`."""

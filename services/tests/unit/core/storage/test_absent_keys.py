@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt, JournalError
-from emporium._core.replication.snapshots.rows import Row, Rows, key_hash
-from emporium._core.storage.row_table import SqliteRows, make_tables, put_rows
+from emporium.core.ops.errors import Corrupt, JournalError
+from emporium.core.replication.snapshots.rows import Row, Rows, key_hash
+from emporium.core.storage.row_table import SqliteRows, make_tables, put_rows
 
 ROWS = [Row(number, f"key {number}", f"row {number}") for number in range(1, 51)]
 KEYS = [f"key {number}" for number in range(1, 151)]

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt, JournalError
-from emporium._core.ops.files import JOURNAL, replace_lines
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots.rows import PAGE_ROWS
-from emporium._core.storage import row_table
-from emporium._core.storage.backup import (
+from emporium.core.ops.errors import Corrupt, JournalError
+from emporium.core.ops.files import JOURNAL, replace_lines
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots.rows import PAGE_ROWS
+from emporium.core.storage import row_table
+from emporium.core.storage.backup import (
     Backup,
     backup_lines,
     decode_backup,
@@ -22,10 +22,10 @@ from emporium._core.storage.backup import (
     read_rows,
     verify_journal,
 )
-from emporium._core.storage.data_folder import DataFolder
-from emporium._core.storage.high_water_mark import Slot
-from emporium._core.storage.journal import HIGH_WATER_MARK
-from emporium._core.storage.journal_failures import POISONED
+from emporium.core.storage.data_folder import DataFolder
+from emporium.core.storage.high_water_mark import Slot
+from emporium.core.storage.journal import HIGH_WATER_MARK
+from emporium.core.storage.journal_failures import POISONED
 from tests.support.in_memory.journal_history import History, copy_files, open_folder
 
 ROWS = ["1 é", "2 b", "3 c"]

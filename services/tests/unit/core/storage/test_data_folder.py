@@ -16,12 +16,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.errors import DataFolderInUse, DiskFull, JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.effects import Persist, VotedFor
-from emporium._core.storage import data_folder as module
-from emporium._core.storage.backup import Backup, backup_lines
-from emporium._core.storage.data_folder import (
+from emporium.core.ops.errors import DataFolderInUse, DiskFull, JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.effects import Persist, VotedFor
+from emporium.core.storage import data_folder as module
+from emporium.core.storage.backup import Backup, backup_lines
+from emporium.core.storage.data_folder import (
     AMNESIAC,
     FRESH,
     INTACT,
@@ -29,16 +29,16 @@ from emporium._core.storage.data_folder import (
     DataFolder,
     FolderLock,
 )
-from emporium._core.storage.high_water_mark import SLOT_BYTES, Slot
-from emporium._core.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, TEMPORARY
-from emporium._core.storage.journal_failures import POISONED
-from emporium._core.storage.restore import place_restore, placed_backup, write_rows
+from emporium.core.storage.high_water_mark import SLOT_BYTES, Slot
+from emporium.core.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, TEMPORARY
+from emporium.core.storage.journal_failures import POISONED
+from emporium.core.storage.restore import place_restore, placed_backup, write_rows
 from tests.support.in_memory.journal_history import History, copy_files, open_folder
 
 HOLD = """
 import sys, time
 from pathlib import Path
-from emporium._core.storage.data_folder import FolderLock
+from emporium.core.storage.data_folder import FolderLock
 FolderLock(Path(sys.argv[1])).acquire(0)
 print("held", flush=True)
 sys.stdin.read()
@@ -145,7 +145,7 @@ def test_lock_is_given_back_after_a_failed_open(
     def refused(*_: object) -> None:
         raise PermissionError(errno.EACCES, "not yours")
 
-    monkeypatch.setattr("emporium._core.storage.high_water_mark.HighWaterMark.start", refused)
+    monkeypatch.setattr("emporium.core.storage.high_water_mark.HighWaterMark.start", refused)
     with pytest.raises(JournalError, match="not yours"):
         DataFolder(tmp_path).open()
     assert not (tmp_path / POISONED).exists()
@@ -316,7 +316,7 @@ def test_first_start_cut_short_is_a_fresh_start_again(
         raise Killed
 
     with monkeypatch.context() as patch:
-        patch.setattr(f"emporium._core.storage.journal.{function}", killed)
+        patch.setattr(f"emporium.core.storage.journal.{function}", killed)
         with pytest.raises(Killed):
             open_folder(tmp_path)
     found = open_folder(tmp_path)
@@ -334,7 +334,7 @@ def test_full_disk_at_the_start_is_told_as_such(
     def full(*_: object) -> None:
         raise OSError(errno.ENOSPC, "no space")
 
-    monkeypatch.setattr("emporium._core.storage.high_water_mark.HighWaterMark.start", full)
+    monkeypatch.setattr("emporium.core.storage.high_water_mark.HighWaterMark.start", full)
     with pytest.raises(DiskFull):
         open_folder(tmp_path)
     assert not (tmp_path / POISONED).exists()

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._core.ops.errors import JournalError, SettingsError
-from emporium._core.storage.decimals_file import DECIMALS_FILE, keep_decimals, record_decimals
+from emporium.core.ops.errors import JournalError, SettingsError
+from emporium.core.storage.decimals_file import DECIMALS_FILE, keep_decimals, record_decimals
 from tests.support.in_process import run_here
 from tests.support.old_data import unpack
 

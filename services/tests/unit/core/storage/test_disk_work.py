@@ -11,16 +11,16 @@ from random import Random
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication import messages as m
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.log.applier import Applier
-from emporium._core.replication.snapshots.incoming_rows import IncomingRows
-from emporium._core.replication.snapshots.rows import key_hash
-from emporium._core.replication.state_machine import Outcome
-from emporium._core.storage.journal import RESTORED_ROWS, Journal, connect
-from emporium._core.storage.row_table import check_rows, make_tables
-from emporium._core.storage.sqlite_access import connect_read_only
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication import messages as m
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.log.applier import Applier
+from emporium.core.replication.snapshots.incoming_rows import IncomingRows
+from emporium.core.replication.snapshots.rows import key_hash
+from emporium.core.replication.state_machine import Outcome
+from emporium.core.storage.journal import RESTORED_ROWS, Journal, connect
+from emporium.core.storage.row_table import check_rows, make_tables
+from emporium.core.storage.sqlite_access import connect_read_only
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts
 from tests.support.sync_counter import counted_syncs
@@ -294,7 +294,7 @@ class Disk:
 
 def test_a_power_cut_before_any_sync_loses_no_row_and_no_key(tmp_path, monkeypatch):
     """The disk keeps a random part of the unsynced writes."""
-    monkeypatch.setattr("emporium._core.storage.journal._CHECKPOINT_PAGES", 20)
+    monkeypatch.setattr("emporium.core.storage.journal._CHECKPOINT_PAGES", 20)
     disk = Disk()
     with counted_syncs(disk.on_call):
         replica = Replica(tmp_path, write_units=16, snapshot_entries=8, keep_entries=1)

@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import Sale
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.ops.errors import JournalError
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.log.log import Log
-from emporium._core.replication.messages import BOOTSTRAP, COMMAND, Entry
-from emporium._core.storage.data_folder import AMNESIAC, INTACT, DataFolder, Opened
-from emporium._core.storage.failing_journal import FAILED_ONCE, failing_journal
+from emporium.core.contracts.messages.catalog_requests import Sale
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.ops.errors import JournalError
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.log.log import Log
+from emporium.core.replication.messages import BOOTSTRAP, COMMAND, Entry
+from emporium.core.storage.data_folder import AMNESIAC, INTACT, DataFolder, Opened
+from emporium.core.storage.failing_journal import FAILED_ONCE, failing_journal
 
 FAILS_AT = 3
 

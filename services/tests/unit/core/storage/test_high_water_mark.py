@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.storage.high_water_mark import (
+from emporium.core.storage.high_water_mark import (
     SLOT_BYTES,
     HighWaterMark,
     Slot,
@@ -15,7 +15,7 @@ from emporium._core.storage.high_water_mark import (
     read_slots,
     slot_of,
 )
-from emporium._core.storage.journal_rows import JournalState
+from emporium.core.storage.journal_rows import JournalState
 
 
 def state(counter: int, epoch: int = 1, incarnation: str = "aa") -> JournalState:

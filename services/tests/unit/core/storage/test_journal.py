@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.ops.errors import Corrupt, DiskFull, JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.effects import Durable, Persist, VotedFor
-from emporium._core.replication.messages import Snapshot
-from emporium._core.storage import journal_rows as rows
-from emporium._core.storage.data_folder import AMNESIAC, INTACT, DataFolder
-from emporium._core.storage.journal import HIGH_WATER_MARK, Journal, Storage
-from emporium._core.storage.journal_failures import POISONED
-from emporium._core.storage.memory_journal import MemoryJournal
+from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.effects import Durable, Persist, VotedFor
+from emporium.core.replication.messages import Snapshot
+from emporium.core.storage import journal_rows as rows
+from emporium.core.storage.data_folder import AMNESIAC, INTACT, DataFolder
+from emporium.core.storage.journal import HIGH_WATER_MARK, Journal, Storage
+from emporium.core.storage.journal_failures import POISONED
+from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.journal_history import History, check_rows, copy_files, open_folder
 from tests.support.sampling import sampled
 
@@ -490,7 +490,7 @@ def test_folder_that_gives_no_log_is_refused(
 ) -> None:
     """Without the right to write there is a clear error, and nothing is set aside."""
     open_folder(tmp_path)
-    monkeypatch.setattr("emporium._core.storage.journal_failures._may_write", lambda _: False)
+    monkeypatch.setattr("emporium.core.storage.journal_failures._may_write", lambda _: False)
     journal = Journal(tmp_path, connect=lambda path: sqlite3.connect(path / "no" / "such"))
     with pytest.raises(JournalError, match="open") as caught:
         journal.open()

@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._core.ops.errors import JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.effects import Persist
-from emporium._core.storage.data_folder import AMNESIAC, INTACT, DataFolder, set_aside
-from emporium._core.storage.journal import Journal, connect
-from emporium._core.storage.journal_failures import POISONED
+from emporium.core.ops.errors import JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.effects import Persist
+from emporium.core.storage.data_folder import AMNESIAC, INTACT, DataFolder, set_aside
+from emporium.core.storage.journal import Journal, connect
+from emporium.core.storage.journal_failures import POISONED
 from tests.support.in_memory.journal_history import History, open_folder
 from tests.unit.core.replication.membership.test_first_start import empty_replica, own_settings
 from tests.unit.core.storage.test_journal import FailingConnection, fail_at
@@ -67,7 +67,7 @@ def test_write_after_a_read_waits_for_another_writer(journal, history, fetched):
 @pytest.mark.parametrize("name", [*ENVIRONMENT, "BUSY", "BUSY_SNAPSHOT", "LOCKED", "PROTOCOL"])
 def test_write_failure_of_the_environment_keeps_the_journal(tmp_path, monkeypatch, name):
     """The replica exits and returns as the same voter."""
-    monkeypatch.setattr("emporium._core.storage.sqlite_access.BUSY_TIMEOUT_MS", 20)
+    monkeypatch.setattr("emporium.core.storage.sqlite_access.BUSY_TIMEOUT_MS", 20)
     fail_at(tmp_path, "UPDATE", getattr(sqlite3, f"SQLITE_{name}"), done_first=False)
     assert open_folder(tmp_path).outcome == INTACT
 
@@ -102,7 +102,7 @@ def test_fsync_that_fails_for_lack_of_space_poisons(journal, monkeypatch):
         raise OSError(errno.ENOSPC, "No space left on device")
 
     journal.close()
-    monkeypatch.setattr("emporium._core.storage.journal.sync_file", fail)
+    monkeypatch.setattr("emporium.core.storage.journal.sync_file", fail)
     with pytest.raises(JournalError):
         journal.open()
     assert journal.path.with_name(POISONED).exists()
@@ -155,7 +155,7 @@ def test_write_after_a_read_survives_a_commit_of_another_program(journal, histor
 
 def test_reads_between_writes_do_not_make_the_write_ahead_log_grow(journal, history, monkeypatch):
     """SQLite reuses the log only if no transaction still reads from it."""
-    monkeypatch.setattr("emporium._core.storage.journal._CHECKPOINT_PAGES", 10)
+    monkeypatch.setattr("emporium.core.storage.journal._CHECKPOINT_PAGES", 10)
     for _ in range(40):
         journal.table.find("key")
         journal.write(history.append())

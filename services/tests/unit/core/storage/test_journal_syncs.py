@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.files import JOURNAL
-from emporium._core.replication.effects import Persist, VotedFor
-from emporium._core.replication.snapshots.rows import INDEXED, Row
-from emporium._core.storage.journal import Journal
+from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.effects import Persist, VotedFor
+from emporium.core.replication.snapshots.rows import INDEXED, Row
+from emporium.core.storage.journal import Journal
 from tests.support.in_memory.journal_history import History
 from tests.support.sync_counter import counted_syncs
 

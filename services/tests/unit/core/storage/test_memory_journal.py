@@ -7,10 +7,10 @@ from itertools import count
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt, DiskFull, JournalError
-from emporium._core.replication.effects import Persist, VotedFor
-from emporium._core.storage.data_folder import AMNESIAC, FRESH, INTACT
-from emporium._core.storage.memory_journal import MemoryJournal, open_memory
+from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
+from emporium.core.replication.effects import Persist, VotedFor
+from emporium.core.storage.data_folder import AMNESIAC, FRESH, INTACT
+from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.journal_history import History
 
 

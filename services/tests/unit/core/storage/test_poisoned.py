@@ -10,17 +10,17 @@ from unittest import mock
 
 import pytest
 
-from emporium._core.ops.errors import JournalError
-from emporium._core.ops.files import HIGH_WATER_MARK, JOURNAL
-from emporium._core.replication.log.halting import (
+from emporium.core.ops.errors import JournalError
+from emporium.core.ops.files import HIGH_WATER_MARK, JOURNAL
+from emporium.core.replication.log.halting import (
     CONFLICTING_HISTORY,
     UNTRUSTED_JOURNAL,
     Halt,
     conflict,
 )
-from emporium._core.storage.data_folder import INTACT, DataFolder
-from emporium._core.storage.high_water_mark import read_slots
-from emporium._core.storage.poisoned import repair
+from emporium.core.storage.data_folder import INTACT, DataFolder
+from emporium.core.storage.high_water_mark import read_slots
+from emporium.core.storage.poisoned import repair
 from tests.support.in_memory.journal_history import History
 from tests.unit.core.storage.test_journal import WAL, fail_at
 

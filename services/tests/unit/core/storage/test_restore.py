@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt, DataFolderInUse, JournalError
-from emporium._core.ops.files import JOURNAL
-from emporium._core.storage import restore
-from emporium._core.storage.backup import Backup, backup_lines
-from emporium._core.storage.data_folder import FRESH, INTACT, RESTORE, DataFolder
-from emporium._core.storage.journal import RESTORED_ROWS, connect, create_tables
-from emporium._core.storage.journal_rows import JournalState
-from emporium._core.storage.restore import placed_backup, placed_lines, restore_bootstrap
+from emporium.core.ops.errors import Corrupt, DataFolderInUse, JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.storage import restore
+from emporium.core.storage.backup import Backup, backup_lines
+from emporium.core.storage.data_folder import FRESH, INTACT, RESTORE, DataFolder
+from emporium.core.storage.journal import RESTORED_ROWS, connect, create_tables
+from emporium.core.storage.journal_rows import JournalState
+from emporium.core.storage.restore import placed_backup, placed_lines, restore_bootstrap
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.journal_history import History, open_folder
 

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.ledger.sales import keys_of_rows
-from emporium._core.replication.messages import CopiedRows
-from emporium._core.storage import row_copy
-from emporium._core.storage.journal import RESTORED_ROWS
-from emporium._core.storage.row_copy import RowCopy, RowSource
-from emporium._core.storage.row_table import row_checksum
-from emporium._lab.bench.large_stores.sold_store import write_sold_store
-from emporium._tools.local.folder import StoreFolder
+from emporium.core.ledger.sales import keys_of_rows
+from emporium.core.replication.messages import CopiedRows
+from emporium.core.storage import row_copy
+from emporium.core.storage.journal import RESTORED_ROWS
+from emporium.core.storage.row_copy import RowCopy, RowSource
+from emporium.core.storage.row_table import row_checksum
+from emporium.lab.bench.large_stores.sold_store import write_sold_store
+from emporium.local.folder import StoreFolder
 
 SALES, COPIED, GROUP = 300, 290, "a group"
 DAMAGES = {

@@ -8,10 +8,10 @@ from collections.abc import Sequence
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt, JournalError
-from emporium._core.replication.snapshots.rows import Row
-from emporium._core.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
-from emporium._core.storage.sqlite_access import connect_read_only
+from emporium.core.ops.errors import Corrupt, JournalError
+from emporium.core.replication.snapshots.rows import Row
+from emporium.core.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
+from emporium.core.storage.sqlite_access import connect_read_only
 
 ROWS = [Row(number, f"key {number}", f"row {number}") for number in range(1, 151)]
 PAGE, HEADER = 4_096, 8  # bytes

@@ -5,16 +5,16 @@ import sqlite3
 
 import pytest
 
-from emporium._core.ops.errors import Corrupt
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots import incoming_rows
-from emporium._core.replication.snapshots.incoming_rows import IncomingRows
-from emporium._core.replication.snapshots.rows import NoTable, Row, Rows, key_hash, secondary_hash
-from emporium._core.storage.journal import Journal
-from emporium._core.storage.memory_journal import MemoryJournal
-from emporium._core.storage.restore import write_rows
-from emporium._core.storage.row_copy import RowCopy, RowSource
-from emporium._core.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
+from emporium.core.ops.errors import Corrupt
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots import incoming_rows
+from emporium.core.replication.snapshots.incoming_rows import IncomingRows
+from emporium.core.replication.snapshots.rows import NoTable, Row, Rows, key_hash, secondary_hash
+from emporium.core.storage.journal import Journal
+from emporium.core.storage.memory_journal import MemoryJournal
+from emporium.core.storage.restore import write_rows
+from emporium.core.storage.row_copy import RowCopy, RowSource
+from emporium.core.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
 
 TEXTS = [f"{number:04}" for number in range(1, 101)]
 

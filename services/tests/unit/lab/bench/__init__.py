@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.bench`."""
+"""Tests of `emporium.lab.bench`."""

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium._lab.bench.profiling.call_counts import file_label
+from emporium.lab.bench.profiling.call_counts import file_label
 
 COMMIT = "/tmp/emporium-1/tmp2/services/emporium"
 CHECKOUT = "/src/emporium/services/emporium"
@@ -12,20 +12,20 @@ PYTHON = "/src/emporium/.venv/lib/python3.11"
 @pytest.mark.parametrize(
     ("released", "current", "label"),
     [
-        ("node/driver.py", "_core/node/driver.py", "node/driver.py"),
+        ("node/driver.py", "core/node/driver.py", "node/driver.py"),
         (
             "catalog/_orders/sale_rule.py",
-            "_roles/catalog/orders/sale_rule.py",
+            "roles/catalog/orders/sale_rule.py",
             "catalog/sale_rule.py",
         ),
-        ("lab/bench/_https.py", "_lab/bench/load/https.py", "lab/https.py"),
+        ("lab/bench/_https.py", "lab/bench/load/https.py", "lab/https.py"),
         (
             "replication/election.py",
-            "_core/replication/election/election.py",
+            "core/replication/election/election.py",
             "replication/election.py",
         ),
-        ("_testing/plugin.py", "_tools/testing/plugin.py", "testing/plugin.py"),
-        ("cli/__init__.py", "_cli/__init__.py", "cli/__init__.py"),
+        ("_testing/plugin.py", "testing/plugin.py", "testing/plugin.py"),
+        ("cli/__init__.py", "cli/__init__.py", "cli/__init__.py"),
         ("client/addresses.py", "client/addresses.py", "client/addresses.py"),
         ("__main__.py", "__main__.py", "__main__.py"),
     ],

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from emporium._lab.bench import children
+from emporium.lab.bench import children
 
 
 def test_a_child_that_ignores_sigterm_is_killed_with_its_workers(monkeypatch):

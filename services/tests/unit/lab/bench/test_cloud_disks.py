@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from emporium._lab.bench.cloud_disks import cgroups, disks
-from emporium._lab.bench.cloud_disks.cgroups import Cgroup
+from emporium.lab.bench.cloud_disks import cgroups, disks
+from emporium.lab.bench.cloud_disks.cgroups import Cgroup
 
 
 @pytest.fixture

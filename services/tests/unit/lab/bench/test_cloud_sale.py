@@ -6,14 +6,14 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._cli.commands.lab import bench
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.cloud_disks.disks import Limits
-from emporium._lab.bench.cloud_sale import comparison, systems
-from emporium._lab.bench.cloud_sale.results import EMPTY, LARGE, LOADS, PEAK, POSTGRES, Result, Run
-from emporium._lab.bench.cloud_sale.workload import QUICK
-from emporium._tools.local.errors import LocalError
+from emporium.cli.commands.lab import bench
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.bench.cloud_disks.disks import Limits
+from emporium.lab.bench.cloud_sale import comparison, systems
+from emporium.lab.bench.cloud_sale.results import EMPTY, LARGE, LOADS, PEAK, POSTGRES, Result, Run
+from emporium.lab.bench.cloud_sale.workload import QUICK
+from emporium.local.errors import LocalError
 
 
 def run_with(**figures):

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from emporium._lab.bench import cpu_time
+from emporium.lab.bench import cpu_time
 
 
 class FakeProcess:

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.lab import bench, evaluate
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.course.cost_by_tier import (
+from emporium.cli.commands.lab import bench, evaluate
+from emporium.cli.shared.console import Console
+from emporium.compat.reports import markdown_table
+from emporium.lab.bench.course.cost_by_tier import (
     BUY,
     LOOK_UP,
     MODES,
@@ -21,18 +22,17 @@ from emporium._lab.bench.course.cost_by_tier import (
     CopyLifetime,
     Evaluation,
 )
-from emporium._lab.bench.faults.failover import FAULTS, FailoverResult, Injection
-from emporium._lab.bench.large_stores.scale import ScaleFigure
-from emporium._lab.bench.load.overload import LoadPoint
-from emporium._lab.bench.load.throughput import Figure, figure
-from emporium._lab.bench.measuring import Aim, mean_by_tier, ratios, server_timing, spread
-from emporium._lab.bench.systems_under_test import Sample
-from emporium._lab.downtime import longest_gap
-from emporium._lab.report import evaluation as evaluation_report
-from emporium._lab.report import evaluation_plots
-from emporium._lab.report.evaluation import document, shares, tier_rows
-from emporium._lab.workload.latencies import percentile
-from emporium.compat.reports import markdown_table
+from emporium.lab.bench.faults.failover import FAULTS, FailoverResult, Injection
+from emporium.lab.bench.large_stores.scale import ScaleFigure
+from emporium.lab.bench.load.overload import LoadPoint
+from emporium.lab.bench.load.throughput import Figure, figure
+from emporium.lab.bench.measuring import Aim, mean_by_tier, ratios, server_timing, spread
+from emporium.lab.bench.systems_under_test import Sample
+from emporium.lab.downtime import longest_gap
+from emporium.lab.report import evaluation as evaluation_report
+from emporium.lab.report import evaluation_plots
+from emporium.lab.report.evaluation import document, shares, tier_rows
+from emporium.lab.workload.latencies import percentile
 
 CLIENTS = (1, 9)
 

@@ -11,20 +11,21 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.lab.sweep import run_parameter_sweep
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.bench.course import parameter_sweep
-from emporium._lab.bench.course.parameter_sweep import (
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.commands.lab.sweep import run_parameter_sweep
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.bench.course import parameter_sweep
+from emporium.lab.bench.course.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
     ParameterSweepResult,
     ReplicaKill,
     measure,
 )
-from emporium._lab.report import plots
-from emporium._lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
-from emporium._lab.report.parameter_sweep import (
+from emporium.lab.report import plots
+from emporium.lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
+from emporium.lab.report.parameter_sweep import (
     FASTER,
     INCONCLUSIVE,
     NEGLIGIBLE,
@@ -34,10 +35,9 @@ from emporium._lab.report.parameter_sweep import (
     document,
     draw,
 )
-from emporium._lab.workload import customers
-from emporium._lab.workload.customers import CustomerSettings
-from emporium._tools.admin.inspect.findings import Finding
-from emporium._tools.local.errors import CommandLineError
+from emporium.lab.workload import customers
+from emporium.lab.workload.customers import CustomerSettings
+from emporium.local.errors import CommandLineError
 
 NOTICED, SAME = 1, 2
 

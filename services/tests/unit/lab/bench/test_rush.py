@@ -9,20 +9,20 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from emporium._cli.commands.lab import bench
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import CartLine
-from emporium._core.ops import descriptors
-from emporium._lab.bench.rush import rush, rush_history
-from emporium._lab.bench.rush.rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
-from emporium._lab.checkers.shop_history import Event, SeenAvailability, SeenOrder
-from emporium._lab.workload import crowd as crowd_module
-from emporium._lab.workload.connection import LoadResponse
-from emporium._lab.workload.crowd import REJECTED, Crowd, Purchase, Size
-from emporium._tools.local.errors import LocalError
+from emporium.cli.commands.lab import bench
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
 from emporium.client.http_client import Order
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import CartLine
+from emporium.core.ops import descriptors
+from emporium.lab.bench.rush import rush, rush_history
+from emporium.lab.bench.rush.rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
+from emporium.lab.checkers.shop_history import Event, SeenAvailability, SeenOrder
+from emporium.lab.workload import crowd as crowd_module
+from emporium.lab.workload.connection import LoadResponse
+from emporium.lab.workload.crowd import REJECTED, Crowd, Purchase, Size
+from emporium.local.errors import LocalError
 from tests.support.repository import ROOT
 
 TICKETS = 3

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from emporium._core.contracts.roles import GROUPS
-from emporium._core.ledger.sales import row_of
-from emporium._lab.bench.large_stores.held_store import write_held_store
-from emporium._lab.bench.large_stores.sold_store import REPLICAS, write_sold_store
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.state_machine import OrderState
-from emporium._tools.admin.backup.pods import starting_states
-from emporium._tools.local.folder import StoreFolder
+from emporium.admin.backup.pods import starting_states
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.ledger.sales import row_of
+from emporium.lab.bench.large_stores.held_store import write_held_store
+from emporium.lab.bench.large_stores.sold_store import REPLICAS, write_sold_store
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.paired_states import numbered_items
 from tests.support.store_journals import state_at_start
 

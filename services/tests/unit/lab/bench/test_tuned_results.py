@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from emporium._lab.bench.baselines.tuned_results import Round, Scenario, compare, in_turns
-from emporium._lab.bench.measuring import Spread
-from emporium._lab.bench.wrk import WrkResult
-from emporium._lab.bench.wrk_workloads import ORDER
-from emporium._lab.report import tuned_tables
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench.baselines.tuned_results import Round, Scenario, compare, in_turns
+from emporium.lab.bench.measuring import Spread
+from emporium.lab.bench.wrk import WrkResult
+from emporium.lab.bench.wrk_workloads import ORDER
+from emporium.lab.report import tuned_tables
+from emporium.local.errors import LocalError
 
 SCENARIO = Scenario("order", ORDER, 32, 1.0)
 

@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from emporium._lab.bench import wrk
-from emporium._lab.bench.baselines import rivals
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench import wrk
+from emporium.lab.bench.baselines import rivals
+from emporium.local.errors import LocalError
 
 OUTPUT = """Running 2s test @ http://127.0.0.1:1
   1 threads and 32 connections

@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.check_lab`."""
+"""Tests of `emporium.lab.check_lab`."""

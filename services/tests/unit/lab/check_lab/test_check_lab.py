@@ -14,8 +14,8 @@ from unittest.mock import Mock
 import pytest
 from werkzeug import Response
 
-from emporium._cli.main import main
-from emporium._lab.check_lab import (
+from emporium.cli.main import main
+from emporium.lab.check_lab import (
     advice,
     basic_checks,
     client,
@@ -24,7 +24,7 @@ from emporium._lab.check_lab import (
     shopper,
     transport,
 )
-from emporium._lab.check_lab.problems import Failure
+from emporium.lab.check_lab.problems import Failure
 from tests.support import repository
 from tests.support.fakes.fake_server import json_response, serve
 from tests.support.processes.student_store import ToyStore, violations, with_verdict

@@ -13,9 +13,9 @@ from urllib.parse import unquote
 import pytest
 from werkzeug import Response
 
-from emporium._cli.main import main
-from emporium._core.ops.version import VERSION
-from emporium._lab.check_lab import advice, gradebook, lesson
+from emporium.cli.main import main
+from emporium.core.ops.version import VERSION
+from emporium.lab.check_lab import advice, gradebook, lesson
 from tests.support.fakes.fake_server import serve
 from tests.support.processes.student_store import ToyStore
 

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._lab.check_lab import lab_file
-from emporium._lab.check_lab.rules import Rules
-from emporium._roles.editions.text_files import FileError
+from emporium.cli.main import main
+from emporium.editions.text_files import FileError
+from emporium.lab.check_lab import lab_file
+from emporium.lab.check_lab.rules import Rules
 
 RULES = 'edition = "toys"\nlab = "fault-tolerance"\n'
 STUDENT = lab_file.template("toys")

@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium._cli.main import main
-from emporium._lab.check_lab import lab_file
-from emporium._roles.editions import designs, find_edition
-from emporium._roles.editions.design_names import NUMBERS
-from emporium._roles.editions.text_files import FileError
+from emporium.cli.main import main
+from emporium.editions import designs, find_edition
+from emporium.editions.design_names import NUMBERS
+from emporium.editions.text_files import FileError
+from emporium.lab.check_lab import lab_file
 
 MINIMAL = 'edition = "toys"\nurl = "http://127.0.0.1:1"\nitems = ["Tux"]\n'
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.checkers`."""
+"""Tests of `emporium.lab.checkers`."""

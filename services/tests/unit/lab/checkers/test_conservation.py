@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._lab.checkers.conservation import check_all
-from emporium._lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
-from emporium._tools.admin.inspect.digests import Digest
-from emporium._tools.admin.inspect.findings import Finding
+from emporium.admin.inspect.digests import Digest
+from emporium.admin.inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Order
+from emporium.lab.checkers.conservation import check_all
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 
 World = tuple[list[Digest], list[Order], list[Operation]]
 

@@ -2,7 +2,7 @@
 
 import json
 
-from emporium._lab.checkers import history
+from emporium.lab.checkers import history
 
 
 def test_a_file_keeps_the_released_keys(tmp_path):

@@ -8,10 +8,10 @@ from functools import cache
 
 import pytest
 
-from emporium._lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
-from emporium._lab.checkers.linearizability import check
-from emporium._tools.admin.inspect.digests import AutomaticRestock
+from emporium.admin.inspect.digests import AutomaticRestock
 from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
+from emporium.lab.checkers.linearizability import check
 
 HISTORIES = 3_000
 ITEM = "1"

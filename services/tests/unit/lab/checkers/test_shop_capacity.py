@@ -2,14 +2,14 @@
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import CartLine
-from emporium._core.contracts.rules.extended import with_item_values
-from emporium._core.contracts.rules.limits import LINEARIZABLE
-from emporium._lab.checkers import shop
-from emporium._lab.checkers.shop_history import Call, Event, Page, SeenOrder
-from emporium._lab.checkers.shop_model import ShopModel
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import CartLine
+from emporium.core.contracts.rules.extended import with_item_values
+from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.lab.checkers import shop
+from emporium.lab.checkers.shop_history import Call, Event, Page, SeenOrder
+from emporium.lab.checkers.shop_model import ShopModel
 
 
 def item(name, stock, kind="changed", **values):

@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.report`."""
+"""Tests of `emporium.lab.report`."""

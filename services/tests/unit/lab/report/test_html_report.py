@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.checkers.history import OK, Operation, now_ns
-from emporium._lab.report.results import Report, ScenarioResult
-from emporium._lab.report.scenarios import page
-from emporium._lab.scenarios.run_timeline import RunTimeline
-from emporium._tools.admin.inspect.findings import Finding
+from emporium.admin.inspect.findings import Finding
 from emporium.client.orders import BUY
+from emporium.lab.checkers.history import OK, Operation, now_ns
+from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.report.scenarios import page
+from emporium.lab.scenarios.run_timeline import RunTimeline
 
 
 class Elements(HTMLParser):

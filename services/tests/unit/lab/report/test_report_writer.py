@@ -7,9 +7,10 @@ from html import escape
 
 import pytest
 
-from emporium._cli.shared.console import Console
-from emporium._lab.report import writer
-from emporium._lab.report.document import (
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.shared.console import Console
+from emporium.lab.report import writer
+from emporium.lab.report.document import (
     Bullets,
     Checklist,
     DataTable,
@@ -20,7 +21,6 @@ from emporium._lab.report.document import (
     Section,
     Span,
 )
-from emporium._tools.admin.inspect.findings import Finding
 
 
 def markdown(*blocks):

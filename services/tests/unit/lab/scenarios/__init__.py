@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.scenarios`."""
+"""Tests of `emporium.lab.scenarios`."""

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from emporium import Event, Line, Order, ReadItem, Refused
-from emporium._lab.scenarios.feed_consumer import FeedConsumer
-from emporium._lab.scenarios.flash_sale_checks import check_feed, check_sale
-from emporium._lab.scenarios.flash_sale_customers import Customer
+from emporium.lab.scenarios.feed_consumer import FeedConsumer
+from emporium.lab.scenarios.flash_sale_checks import check_feed, check_sale
+from emporium.lab.scenarios.flash_sale_customers import Customer
 
 ITEM = ReadItem("t", "t", "", 1, 2, 0, cached=False)
 EXPIRED = Order(1, "a", "t", 1, "buy", "expired", "customer-0", (Line("t", 1),))

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.cluster.port import DeadlinePassedError, MemberStatus
-from emporium._lab.report.results import PASSED, ScenarioResult
-from emporium._lab.scenarios import crash_scenarios, log_marks, runner
-from emporium._lab.scenarios.context import Options, ScenarioContext
 from emporium.client.http_client import Recorded
+from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
+from emporium.lab.report.results import PASSED, ScenarioResult
+from emporium.lab.scenarios import crash_scenarios, log_marks, runner
+from emporium.lab.scenarios.context import Options, ScenarioContext
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import Process
 from tests.support.fakes.healing_cluster import HealingCluster

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.cluster import fault_injection
-from emporium._lab.cluster.port import CUT, KILL, SLOW_DISK
-from emporium._lab.scenarios import job, runner
-from emporium._tools.admin.public_ports import PLAIN
+from emporium.admin.public_ports import PLAIN
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import CUT, KILL, SLOW_DISK
+from emporium.lab.scenarios import job, runner
 from tests.support.fakes import fake_store
 from tests.support.fakes.healing_cluster import HealingCluster
 from tests.unit.lab.scenarios.test_scenarios import QUICK

@@ -1,6 +1,6 @@
 """The options of a scenario run."""
 
-from emporium._lab.scenarios.context import Options
+from emporium.lab.scenarios.context import Options
 
 
 def test_positional_arguments_keep_their_meaning():

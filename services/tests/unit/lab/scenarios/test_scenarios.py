@@ -9,14 +9,14 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._lab.checkers import history
-from emporium._lab.cluster import fault_injection
-from emporium._lab.cluster.port import FaultInjectionError
-from emporium._lab.report.results import FAILED, NOT_SHOWN, PASSED, Report
-from emporium._lab.scenarios import kill_loop, purchase_scenarios, runner
-from emporium._lab.scenarios.context import Options, ScenarioContext
-from emporium._lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
-from emporium._lab.workload.recording import LoadSettings
+from emporium.lab.checkers import history
+from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster.port import FaultInjectionError
+from emporium.lab.report.results import FAILED, NOT_SHOWN, PASSED, Report
+from emporium.lab.scenarios import kill_loop, purchase_scenarios, runner
+from emporium.lab.scenarios.context import Options, ScenarioContext
+from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
+from emporium.lab.workload.recording import LoadSettings
 from tests.support.fakes import fake_replicas, fake_store, healing_cluster
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.healing_cluster import HealingCluster

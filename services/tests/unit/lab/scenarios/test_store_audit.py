@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from emporium import Line, Order
-from emporium._lab.scenarios import post_run_checks
+from emporium.lab.scenarios import post_run_checks
 
 HELD = Order(1, "key", "ticket", 1, "buy", "held", "ada", (Line("ticket", 1, 45),))
 

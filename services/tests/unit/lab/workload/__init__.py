@@ -1,1 +1,1 @@
-"""Tests of `emporium._lab.workload`."""
+"""Tests of `emporium.lab.workload`."""

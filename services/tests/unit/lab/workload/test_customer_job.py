@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._lab.report.results import BEGIN, END
-from emporium._lab.workload import customer_job
+from emporium.lab.report.results import BEGIN, END
+from emporium.lab.workload import customer_job
 from tests.support.fakes.fake_shop import FakeShop
 from tests.support.fakes.fake_store import LOSE
 

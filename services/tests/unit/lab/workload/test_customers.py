@@ -8,16 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from emporium._cli.commands.lab.client import run_client
-from emporium._cli.main import build_parser
-from emporium._cli.shared.console import Console
-from emporium._lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport
-from emporium._lab.workload import customers
-from emporium._lab.workload.customers import CustomerSettings
-from emporium._lab.workload.latencies import LatencySummary
-from emporium._tools.local.errors import CommandLineError
+from emporium.cli.commands.lab.client import run_client
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
 from emporium.client.http_client import HttpAnswer, StoreError
 from emporium.client.shops import read_answer
+from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport
+from emporium.lab.workload import customers
+from emporium.lab.workload.customers import CustomerSettings
+from emporium.lab.workload.latencies import LatencySummary
+from emporium.local.errors import CommandLineError
 from tests.support.fakes.fake_shop import RESET, UNAVAILABLE, FakeShop
 from tests.support.fakes.fake_store import CHANGE, LOSE
 from tests.support.sampling import sampled

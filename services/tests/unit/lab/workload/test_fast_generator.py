@@ -11,10 +11,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._lab.bench.systems_under_test import environment
-from emporium._lab.workload import event_loop, generator
-from emporium._lab.workload.connection import LoadConnection, parse
 from emporium.compat.many_clients import LoadClient
+from emporium.lab.bench.systems_under_test import environment
+from emporium.lab.workload import event_loop, generator
+from emporium.lab.workload.connection import LoadConnection, parse
 from tests.support.waiting import eventually
 
 

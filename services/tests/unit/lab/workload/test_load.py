@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.checkers.history import Recorder
-from emporium._lab.workload import recording as workload
-from emporium._lab.workload.recording import Load, LoadSettings
-from emporium._lab.workload.store import Store
 from emporium.client.http_client import Recorded
+from emporium.lab.checkers.history import Recorder
+from emporium.lab.workload import recording as workload
+from emporium.lab.workload.recording import Load, LoadSettings
+from emporium.lab.workload.store import Store
 from tests.support.waiting import eventually
 
 

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._lab.workload import engine as engine_module
-from emporium._lab.workload.engine import Behavior, LoadEngine
+from emporium.lab.workload import engine as engine_module
+from emporium.lab.workload.engine import Behavior, LoadEngine
 
 
 def repeating(iteration, **options):

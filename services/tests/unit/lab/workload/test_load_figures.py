@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from emporium._lab.bench.load import overload
-from emporium._lab.bench.profiling.process_costs import ProcessCost, Usage, total
-from emporium._tools.local.errors import LocalError
+from emporium.lab.bench.load import overload
+from emporium.lab.bench.profiling.process_costs import ProcessCost, Usage, total
+from emporium.local.errors import LocalError
 
 
 def answers(good: int, refused: int = 0, seconds: float = 2.0) -> dict[str, Any]:

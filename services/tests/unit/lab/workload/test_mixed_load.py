@@ -15,22 +15,22 @@ from functools import partial
 import pytest
 from msgspec.structs import asdict, replace
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import AskDigest, ItemFound
-from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
-from emporium._core.contracts.messages.failures import LevelTooLow, OutcomeUnknown
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.messages import LevelHeartbeat
-from emporium._lab.checkers import history
-from emporium._lab.checkers.shop_history import Event
-from emporium._lab.report.results import FAILED, NOT_SHOWN
-from emporium._lab.scenarios import fault_scenarios, runner
-from emporium._lab.scenarios.context import Options
-from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium._lab.workload import buyer as buyer_module
-from emporium._lab.workload.recording import LoadSettings
-from emporium._lab.workload.store import Store
 from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import AskDigest, ItemFound
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
+from emporium.core.contracts.messages.failures import LevelTooLow, OutcomeUnknown
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import LevelHeartbeat
+from emporium.lab.checkers import history
+from emporium.lab.checkers.shop_history import Event
+from emporium.lab.report.results import FAILED, NOT_SHOWN
+from emporium.lab.scenarios import fault_scenarios, runner
+from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.lab.workload import buyer as buyer_module
+from emporium.lab.workload.recording import LoadSettings
+from emporium.lab.workload.store import Store
 from tests.support.fakes import fakes
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import ReplicatedStore

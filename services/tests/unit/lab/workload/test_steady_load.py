@@ -8,9 +8,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._lab.workload import steady_load
-from emporium._lab.workload.steady_load import PaceSettings, SteadyLoad, _Customer
 from emporium.client.http_client import Recorded
+from emporium.lab.workload import steady_load
+from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad, _Customer
 from tests.support.waiting import eventually
 
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._roles.cache`."""
+"""Tests of `emporium.roles.cache`."""

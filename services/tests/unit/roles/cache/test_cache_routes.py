@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.contracts.messages.cache_requests import (
+from emporium.core.contracts.messages.cache_requests import (
     CacheHit,
     CacheMiss,
     LookupCache,
@@ -15,17 +15,17 @@ from emporium._core.contracts.messages.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium._core.contracts.messages.catalog_requests import ItemFound, ItemList, ItemView
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.http.web import web
-from emporium._core.leases.client import CacheClient
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.ops.clock import ManualClock
-from emporium._core.replication.messages import Invalidate, Invalidated, Renew, ReturnLease
-from emporium._roles.cache.app import CacheDependencies, create_app
-from emporium._roles.cache.service import CacheService
-from emporium._roles.editions import find_edition
-from emporium._roles.editions.activity import line_of
+from emporium.core.contracts.messages.catalog_requests import ItemFound, ItemList, ItemView
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.http.web import web
+from emporium.core.leases.client import CacheClient
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.ops.clock import ManualClock
+from emporium.core.replication.messages import Invalidate, Invalidated, Renew, ReturnLease
+from emporium.editions import find_edition
+from emporium.editions.activity import line_of
+from emporium.roles.cache.app import CacheDependencies, create_app
+from emporium.roles.cache.service import CacheService
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeConnections, give_lease
 from tests.support.in_memory.frontend import OPERATOR, TOKEN

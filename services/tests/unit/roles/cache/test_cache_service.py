@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 import pytest
 
-from emporium._core.contracts.messages.cache_requests import (
+from emporium.core.contracts.messages.cache_requests import (
     CacheHit,
     CacheMiss,
     CopiesDropped,
@@ -16,18 +16,18 @@ from emporium._core.contracts.messages.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     ItemDetails,
     ItemFound,
     ItemList,
     ItemMissing,
     ItemView,
 )
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.contracts.messages.offers import ReadOffers, cached_offers
-from emporium._core.replication.messages import Invalidate
-from emporium._roles.cache.service import CacheService
-from emporium._roles.editions.activity import line_of
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.contracts.messages.offers import ReadOffers, cached_offers
+from emporium.core.replication.messages import Invalidate
+from emporium.editions.activity import line_of
+from emporium.roles.cache.service import CacheService
 
 BOOK = ItemView("7", "Seven", "a", 700, 3, 12)
 FOUND = ItemFound(BOOK)

@@ -1,1 +1,1 @@
-"""Tests of `emporium._roles.catalog`."""
+"""Tests of `emporium.roles.catalog`."""

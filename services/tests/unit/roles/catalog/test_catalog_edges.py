@@ -7,7 +7,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     SELL,
     AskLedgerLength,
     ChangeItem,
@@ -22,15 +22,15 @@ from emporium._core.contracts.messages.catalog_requests import (
     RequestTake,
     TakeFenced,
 )
-from emporium._core.contracts.messages.failures import Malformed, NotLeader, Overloaded
-from emporium._core.contracts.rules import limits
-from emporium._core.ledger.json_text import BadState
-from emporium._core.replication import wire
-from emporium._roles.catalog.idempotency.outcomes import Outcomes
-from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
-from emporium._roles.catalog.items.inventory import LIST_BYTES, Inventory, view_of
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium.core.contracts.messages.failures import Malformed, NotLeader, Overloaded
+from emporium.core.contracts.rules import limits
+from emporium.core.ledger.json_text import BadState
+from emporium.core.replication import wire
+from emporium.roles.catalog.idempotency.outcomes import Outcomes
+from emporium.roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium.roles.catalog.items.inventory import LIST_BYTES, Inventory, view_of
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState, data_set
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.catalog_data import (
     DATA,

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.contracts.messages.catalog_requests import AskDigest, StateDigest
-from emporium._core.contracts.messages.failures import NotLeader, Unavailable
-from emporium._core.http.web import web
-from emporium._core.node.app import ReplicaDependencies, create_app
-from emporium._roles.editions import find_edition
 from emporium.contracts.activity import FaultHookCalled
+from emporium.core.contracts.messages.catalog_requests import AskDigest, StateDigest
+from emporium.core.contracts.messages.failures import NotLeader, Unavailable
+from emporium.core.http.web import web
+from emporium.core.node.app import ReplicaDependencies, create_app
+from emporium.editions import find_edition
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeReplica
 from tests.support.in_memory.frontend import OPERATOR, TOKEN

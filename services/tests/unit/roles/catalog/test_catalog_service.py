@@ -9,7 +9,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     SELL,
     AskDigest,
     ChangeItem,
@@ -35,17 +35,17 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium._core.contracts.messages.shop_requests import EditItems, ItemEdit
-from emporium._core.contracts.rules.limits import FOLLOWED_MS, FOLLOWED_SALES
-from emporium._core.replication import wire
-from emporium._core.replication.effects import (
+from emporium.core.contracts.messages.shop_requests import EditItems, ItemEdit
+from emporium.core.contracts.rules.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium.core.replication import wire
+from emporium.core.replication.effects import (
     NOT_LEADER,
     OVERLOADED,
     TOO_LARGE,
@@ -53,10 +53,10 @@ from emporium._core.replication.effects import (
     CallReply,
     Request,
 )
-from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
-from emporium._roles.catalog.replica.ledger_feed import FOLLOWERS_LIMIT
-from emporium._roles.catalog.service import OPEN_LIMIT, CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium.roles.catalog.replica.ledger_feed import FOLLOWERS_LIMIT
+from emporium.roles.catalog.service import OPEN_LIMIT, CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.fakes.fake_context import FakeContext, Replica, Said
 from tests.support.in_memory.catalog_data import ORDERS, START, open_catalog, take_stock
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     SELL,
     ItemChanged,
     ItemMissing,
@@ -20,16 +20,16 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.ledger.json_text import BadState
-from emporium._core.ledger.sales import BrokenLedger, Ledger, next_chain
-from emporium._core.replication import wire
-from emporium._core.replication.state_machine import Outcome
-from emporium._core.replication.wire import Unsupported
-from emporium._roles.catalog.idempotency.refusals import KEEP_MS
-from emporium._roles.catalog.items.inventory import BrokenInventory
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.editions.activity import line_of
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.ledger.json_text import BadState
+from emporium.core.ledger.sales import BrokenLedger, Ledger, next_chain
+from emporium.core.replication import wire
+from emporium.core.replication.state_machine import Outcome
+from emporium.core.replication.wire import Unsupported
+from emporium.editions.activity import line_of
+from emporium.roles.catalog.idempotency.refusals import KEEP_MS
+from emporium.roles.catalog.items.inventory import BrokenInventory
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import (
     DATA,
     FAR,

@@ -1,1 +1,1 @@
-"""Tests of `emporium._roles.frontend`."""
+"""Tests of `emporium.roles.frontend`."""

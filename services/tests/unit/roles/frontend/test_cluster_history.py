@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.contracts.messages.frontend_reports import FrontendReport, ShowHistory
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.errors import Unreachable
-from emporium._roles.frontend.monitor.checks import Verdict
-from emporium._roles.frontend.monitor.history import WINDOW_MS, ObservedChange
-from emporium._roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
-from emporium._roles.frontend.monitor.peers import Peers
-from emporium._roles.frontend.monitor.sales_meter import SalesMeter
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
-from emporium._roles.frontend.routing.view import ClusterView
+from emporium.core.contracts.messages.frontend_reports import FrontendReport, ShowHistory
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.errors import Unreachable
+from emporium.roles.frontend.monitor.checks import Verdict
+from emporium.roles.frontend.monitor.history import WINDOW_MS, ObservedChange
+from emporium.roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
+from emporium.roles.frontend.monitor.peers import Peers
+from emporium.roles.frontend.monitor.sales_meter import SalesMeter
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
+from emporium.roles.frontend.routing.view import ClusterView
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeConnections
 

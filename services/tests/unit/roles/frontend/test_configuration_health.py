@@ -4,14 +4,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._core.net.frames import Peer
-from emporium._core.node import gauges
-from emporium._core.ops import watched_files
-from emporium._core.ops.clock import ManualClock
-from emporium._core.replication import wire
-from emporium._roles.frontend.monitor.divergence import Divergence
-from emporium._roles.frontend.monitor.fault_watch import FaultWatch
-from emporium._roles.frontend.monitor.health import assess
+from emporium.core.net.frames import Peer
+from emporium.core.node import gauges
+from emporium.core.ops import watched_files
+from emporium.core.ops.clock import ManualClock
+from emporium.core.replication import wire
+from emporium.roles.frontend.monitor.divergence import Divergence
+from emporium.roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.roles.frontend.monitor.health import assess
 
 THREE, FIVE = range(3), range(5)
 

@@ -8,8 +8,8 @@ from collections.abc import Callable
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.http.web import cross_site, web
-from emporium._core.ops.config.settings import read
+from emporium.core.http.web import cross_site, web
+from emporium.core.ops.config.settings import read
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 from tests.unit.roles.cache import test_cache_routes as test_cache
 from tests.unit.roles.catalog import test_catalog_routes as test_catalog

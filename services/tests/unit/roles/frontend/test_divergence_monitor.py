@@ -2,15 +2,15 @@
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import AskDigest
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.ops.errors import NotServing
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.frontend.monitor.audit import Auditor
-from emporium._roles.frontend.monitor.checks import LATE_MS, Checks
-from emporium._roles.frontend.monitor.divergence import DivergenceMonitor
-from emporium._roles.frontend.routing.copies import NoCopies
-from emporium._roles.frontend.routing.reading import Reader
+from emporium.core.contracts.messages.catalog_requests import AskDigest
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.ops.errors import NotServing
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.frontend.monitor.audit import Auditor
+from emporium.roles.frontend.monitor.checks import LATE_MS, Checks
+from emporium.roles.frontend.monitor.divergence import DivergenceMonitor
+from emporium.roles.frontend.routing.copies import NoCopies
+from emporium.roles.frontend.routing.reading import Reader
 from tests.support.fakes.fake_context import Replica
 from tests.support.in_memory.catalog_data import change, open_catalog
 from tests.support.in_memory.frontend import PATIENT_MS, make_frontend
@@ -124,7 +124,7 @@ def test_the_periodic_check_skips_the_full_audit_if_the_catalog_is_unchanged_or_
     group, monkeypatch, limit, counts
 ):
     """An audit transfers all items from every replica."""
-    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
+    monkeypatch.setattr("emporium.roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
     shop = make_frontend()
     reader = Reader(shop.cluster, NoCopies(), RequestPermits(4).line(), PATIENT_MS, 100.0)
     checks = Checks(reader, Auditor(shop.cluster, shop.clock), shop.clock, group.monitor)

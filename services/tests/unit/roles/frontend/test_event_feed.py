@@ -5,23 +5,23 @@ from unittest.mock import patch
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import LedgerLength, LedgerPart
-from emporium._core.contracts.messages.events import ItemBatch, ItemState, Line, OrderChange
-from emporium._core.contracts.messages.failures import LevelTooLow, Unavailable
-from emporium._core.contracts.messages.ledger_rows import LedgerRows
-from emporium._core.contracts.messages.shop_requests import (
+from emporium.core.contracts.messages.catalog_requests import LedgerLength, LedgerPart
+from emporium.core.contracts.messages.events import ItemBatch, ItemState, Line, OrderChange
+from emporium.core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium.core.contracts.messages.ledger_rows import LedgerRows
+from emporium.core.contracts.messages.shop_requests import (
     AwaitFeed,
     CursorInvalid,
     FeedEntry,
     FeedPage,
     ReadFeed,
 )
-from emporium._core.ledger import event_keys
-from emporium._core.ops import errors
-from emporium._core.ops.coroutines import run_blocking
-from emporium._roles.frontend.events.cursors import Cursor, CursorGone
-from emporium._roles.frontend.events.feed import EventFeed
-from emporium._roles.frontend.events.source import FeedSource
+from emporium.core.ledger import event_keys
+from emporium.core.ops import errors
+from emporium.core.ops.coroutines import run_blocking
+from emporium.roles.frontend.events.cursors import Cursor, CursorGone
+from emporium.roles.frontend.events.feed import EventFeed
+from emporium.roles.frontend.events.source import FeedSource
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 from tests.support.in_memory.loop_server import Loop
 from tests.support.in_memory.wired_shop import WiredShop, cart, edit

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.messages.shop_requests import KeyedConfirmation
-from emporium._core.ops.telemetry.audit_log import MAX_SUMS, AuditLog
+from emporium.core.contracts.messages.shop_requests import KeyedConfirmation
+from emporium.core.ops.telemetry.audit_log import MAX_SUMS, AuditLog
 from tests.support.in_memory.cart_frontend import cart_frontend
 from tests.support.in_memory.frontend import OPERATOR, Frontend, make_frontend
 

@@ -9,31 +9,31 @@ from functools import partial
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.contracts.messages.cache_requests import (
+from emporium.core.contracts.messages.cache_requests import (
     CacheHit,
     CacheMiss,
     LookupCache,
     PutCache,
     Stored,
 )
-from emporium._core.contracts.messages.catalog_requests import ItemFound, QueryItem
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.catalog_requests import ItemFound, QueryItem
+from emporium.core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.http.overload.request_queue import QueuedRequest, serving
-from emporium._core.leases.client import CacheClient
-from emporium._core.leases.holder import LeaseHolder
-from emporium._core.ops import errors
-from emporium._core.ops.clock import SYSTEM
-from emporium._core.replication.messages import Invalidate
-from emporium._roles.frontend.api.routes.response_cache import REMEMBERED, ResponseCache
-from emporium._roles.frontend.routing.copies import CacheServer, OwnCopies
-from emporium._roles.frontend.routing.reading import ReadResult
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.http.overload.request_queue import QueuedRequest, serving
+from emporium.core.leases.client import CacheClient
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.ops import errors
+from emporium.core.ops.clock import SYSTEM
+from emporium.core.replication.messages import Invalidate
+from emporium.roles.frontend.api.routes.response_cache import REMEMBERED, ResponseCache
+from emporium.roles.frontend.routing.copies import CacheServer, OwnCopies
+from emporium.roles.frontend.routing.reading import ReadResult
 from tests.support.fakes.fakes import give_lease
 from tests.support.in_memory.frontend import OPERATOR, PATIENT_MS, Frontend, in_vain, make_frontend
 from tests.unit.roles.frontend.api.test_frontend_v1 import KEY, is_problem, order

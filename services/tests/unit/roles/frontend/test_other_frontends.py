@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.net import connector
-from emporium._core.net.connection_manager import ConnectionManager
-from emporium._core.net.connector import Connector
-from emporium._core.net.faults import FaultTable
-from emporium._core.net.frames import Peer
-from emporium._core.net.streams import credentials_of
-from emporium._roles.frontend.monitor.peer_link import PeerStreams
-from emporium._roles.frontend.monitor.peers import FRONTEND, Peers
-from emporium._tools.local.ports import free_base
+from emporium.core.net import connector
+from emporium.core.net.connection_manager import ConnectionManager
+from emporium.core.net.connector import Connector
+from emporium.core.net.faults import FaultTable
+from emporium.core.net.frames import Peer
+from emporium.core.net.streams import credentials_of
+from emporium.local.ports import free_base
+from emporium.roles.frontend.monitor.peer_link import PeerStreams
+from emporium.roles.frontend.monitor.peers import FRONTEND, Peers
 from tests.support.loopback import SECRET
 from tests.support.waiting import eventually
 

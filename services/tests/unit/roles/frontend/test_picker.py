@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from emporium._core.replication.messages import Nominate
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
-from emporium._roles.frontend.routing.picker import Picker
-from emporium._roles.frontend.routing.view import ClusterView
+from emporium.core.replication.messages import Nominate
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
+from emporium.roles.frontend.routing.picker import Picker
+from emporium.roles.frontend.routing.view import ClusterView
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeConnections
 from tests.unit.roles.frontend.test_view import ADDRESSES, TIMEOUT, full_view, heartbeat

@@ -12,24 +12,24 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._cli import main as cli
-from emporium._cli.status import table
-from emporium._core.contracts.health.absence import Absence
-from emporium._core.contracts.health.kinds import SEVERITY
-from emporium._core.contracts.messages.archive import ROLLED_BACK
-from emporium._core.contracts.messages.bugs import EntryFailed
-from emporium._core.net import absences
-from emporium._core.net.frames import Peer
-from emporium._core.node import gauges
-from emporium._core.ops import watched_files
-from emporium._core.ops.telemetry.problem_metrics import ProblemCollector
-from emporium._core.replication import wire
-from emporium._roles.frontend.api.bodies import cluster_document
-from emporium._roles.frontend.monitor.divergence import Divergence
-from emporium._roles.frontend.routing.diagnosis import Problem
-from emporium._tools.admin import smoke
-from emporium._tools.local.launcher import Launcher
+from emporium.admin import smoke
+from emporium.cli import main as cli
+from emporium.cli.status import table
 from emporium.client.http_client import Client
+from emporium.core.contracts.health.absence import Absence
+from emporium.core.contracts.health.kinds import SEVERITY
+from emporium.core.contracts.messages.archive import ROLLED_BACK
+from emporium.core.contracts.messages.bugs import EntryFailed
+from emporium.core.net import absences
+from emporium.core.net.frames import Peer
+from emporium.core.node import gauges
+from emporium.core.ops import watched_files
+from emporium.core.ops.telemetry.problem_metrics import ProblemCollector
+from emporium.core.replication import wire
+from emporium.local.launcher import Launcher
+from emporium.roles.frontend.api.bodies import cluster_document
+from emporium.roles.frontend.monitor.divergence import Divergence
+from emporium.roles.frontend.routing.diagnosis import Problem
 from tests.support.fakes.fakes import FakeConnections
 from tests.support.in_memory.frontend import make_frontend
 

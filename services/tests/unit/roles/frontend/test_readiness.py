@@ -4,9 +4,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._core.ops.clock import SYSTEM
-from emporium._roles.frontend.monitor.peers import Peers
-from emporium._roles.frontend.monitor.readiness import DegradedReport, Readiness
+from emporium.core.ops.clock import SYSTEM
+from emporium.roles.frontend.monitor.peers import Peers
+from emporium.roles.frontend.monitor.readiness import DegradedReport, Readiness
 
 
 @pytest.mark.parametrize(
@@ -18,7 +18,7 @@ def test_without_a_leader_a_frontend_stays_ready_only_if_it_reaches_most_permane
 ):
     """Additional frontends that an autoscaler may start do not count."""
     monkeypatch.setattr(
-        "emporium._roles.frontend.monitor.readiness.PROCESS", Mock(shutting_down=False)
+        "emporium.roles.frontend.monitor.readiness.PROCESS", Mock(shutting_down=False)
     )
     cluster, peers = Mock(), Peers(0, ("address",) * 5, 600_000.0, minimum)
     readiness = Readiness(cluster, peers)

@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium._core.contracts.messages.order_requests import ReadOrder
-from emporium._core.ops import errors
-from emporium._roles.frontend.monitor.controls import Controls
-from emporium._roles.frontend.monitor.upgrade import Upgrade
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium.core.contracts.messages.order_requests import ReadOrder
+from emporium.core.ops import errors
+from emporium.roles.frontend.monitor.controls import Controls
+from emporium.roles.frontend.monitor.upgrade import Upgrade
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from tests.simulation.small_shop import Shop
 from tests.support.in_memory.frontend import FakeConnections, FakeStore
 

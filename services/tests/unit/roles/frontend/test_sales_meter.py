@@ -6,17 +6,17 @@ import contextlib
 
 import pytest
 
-from emporium._core.contracts.messages.frontend_reports import SalesSecond
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.errors import BadRequest, NotServing, OutcomeUnknown
-from emporium._roles.frontend.monitor.latencies import LAST_BUCKET, bucket_of, percentile
-from emporium._roles.frontend.monitor.sales_meter import (
+from emporium.core.contracts.messages.frontend_reports import SalesSecond
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.errors import BadRequest, NotServing, OutcomeUnknown
+from emporium.roles.frontend.monitor.latencies import LAST_BUCKET, bucket_of, percentile
+from emporium.roles.frontend.monitor.sales_meter import (
     DENSE_MS,
     FAILED_MS,
     KEPT_SECONDS,
     SalesMeter,
 )
-from emporium._roles.frontend.monitor.sales_record import Gap, SalesRecord
+from emporium.roles.frontend.monitor.sales_record import Gap, SalesRecord
 
 T = 1_700_000_000_000  # the manual clock's first time: the beginning of a second
 

@@ -5,12 +5,12 @@ from itertools import count
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.http.overload import shared_reads
-from emporium._lab.checkers.shop import check
-from emporium._lab.checkers.shop_history import Call, ReadAvailability, SeenAvailability
-from emporium._roles.frontend.routing import copies
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.http.overload import shared_reads
+from emporium.lab.checkers.shop import check
+from emporium.lab.checkers.shop_history import Call, ReadAvailability, SeenAvailability
+from emporium.roles.frontend.routing import copies
 from tests.simulation.clients.shop_recorder import RESPONSES, events_of
 from tests.support.fakes.fakes import FakePending
 from tests.support.in_memory.loop_server import Server

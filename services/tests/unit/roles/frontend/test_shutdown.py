@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.ops import errors
-from emporium._core.ops.lifecycle import PROCESS
+from emporium.core.ops import errors
+from emporium.core.ops.lifecycle import PROCESS
 from tests.support.in_memory.frontend import Frontend, make_frontend
 
 ATTEMPTS = 5

@@ -6,16 +6,16 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.fault_requests import (
+from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     DiskAndLinkFaults,
     FaultsInForce,
     SlowDisk,
 )
-from emporium._core.ops.clock import ManualClock
-from emporium._core.ops.errors import Abandoned
-from emporium._roles.frontend.monitor.fault_watch import FaultWatch
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium.core.ops.clock import ManualClock
+from emporium.core.ops.errors import Abandoned
+from emporium.roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from tests.support.in_memory.frontend import Frontend
 from tests.unit.roles.frontend.api.test_controls import post
 

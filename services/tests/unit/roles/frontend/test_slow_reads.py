@@ -2,14 +2,14 @@
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import QueryItem
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.contracts.messages.shop_requests import SearchItems
-from emporium._core.http.overload.one_at_a_time import OneAtATime
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.ops import errors
-from emporium._roles.frontend.routing.copies import NoCopies
-from emporium._roles.frontend.routing.reading import Reader
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.contracts.messages.shop_requests import SearchItems
+from emporium.core.http.overload.one_at_a_time import OneAtATime
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.ops import errors
+from emporium.roles.frontend.routing.copies import NoCopies
+from emporium.roles.frontend.routing.reading import Reader
 from tests.support.in_memory.frontend import make_frontend
 
 SEARCH, ITEM = SearchItems("a", "", "local"), QueryItem("1", "local")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from tests.unit.roles.frontend.test_cluster_history import World
 
 

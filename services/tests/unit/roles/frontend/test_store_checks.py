@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import StateDigest
-from emporium._core.contracts.messages.order_requests import OrderDigest, OrderPage, Purchase
-from emporium._core.ops.errors import NotServing
-from emporium._roles.frontend.monitor.audit import FRESH_MS
-from emporium._roles.frontend.monitor.checks import LATE_MS
+from emporium.core.contracts.messages.catalog_requests import StateDigest
+from emporium.core.contracts.messages.order_requests import OrderDigest, OrderPage, Purchase
+from emporium.core.ops.errors import NotServing
+from emporium.roles.frontend.monitor.audit import FRESH_MS
+from emporium.roles.frontend.monitor.checks import LATE_MS
 from tests.support.in_memory.frontend import Frontend, make_frontend
 
 
@@ -80,7 +80,7 @@ def test_a_lost_order_check_that_cannot_read_the_whole_ledger_keeps_the_previous
     shop = sold(50)
     shop.clock.advance(LATE_MS + 1)
     before = shop.checks.verdict
-    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MOST_PAGES", 2)
+    monkeypatch.setattr("emporium.roles.frontend.monitor.checks.MOST_PAGES", 2)
     monkeypatch.setattr("tests.support.fakes.fake_store.PAGE_ORDERS", 20)
     shop.store.sales[:] = [replace(sale, chain="other") for sale in shop.store.sales]
     with pytest.raises(NotServing):

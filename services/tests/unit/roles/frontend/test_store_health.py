@@ -3,12 +3,12 @@
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium._core.ops.telemetry.metrics import FrontendMetrics
-from emporium._core.ops.telemetry.problem_metrics import ProblemCollector
-from emporium._roles.frontend.monitor.divergence import Divergence
-from emporium._roles.frontend.monitor.health import assess
-from emporium._roles.frontend.routing.diagnosis import LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
-from emporium._roles.frontend.routing.view import ClusterChange, ObservedLeader
+from emporium.core.ops.telemetry.metrics import FrontendMetrics
+from emporium.core.ops.telemetry.problem_metrics import ProblemCollector
+from emporium.roles.frontend.monitor.divergence import Divergence
+from emporium.roles.frontend.monitor.health import assess
+from emporium.roles.frontend.routing.diagnosis import LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
+from emporium.roles.frontend.routing.view import ClusterChange, ObservedLeader
 
 PROBLEMS = (
     Problem(LINK_DOWN, ("catalog-0", "order-0")),

@@ -6,13 +6,13 @@ from http.client import IncompleteRead
 import pytest
 from flask import Flask
 
-from emporium._core.contracts.messages.audit_requests import AskSummary, CopyDigest
-from emporium._core.http.web.digest_response import digest_response
-from emporium._core.replication import wire
-from emporium._roles.catalog.replica import audit_queries as catalog_queries
-from emporium._roles.frontend.monitor.audit import Auditor
-from emporium._roles.frontend.monitor.checks import LATE_MS
-from emporium._roles.order import audit_queries as order_queries
+from emporium.core.contracts.messages.audit_requests import AskSummary, CopyDigest
+from emporium.core.http.web.digest_response import digest_response
+from emporium.core.replication import wire
+from emporium.roles.catalog.replica import audit_queries as catalog_queries
+from emporium.roles.frontend.monitor.audit import Auditor
+from emporium.roles.frontend.monitor.checks import LATE_MS
+from emporium.roles.order import audit_queries as order_queries
 from tests.support.in_memory.frontend import make_frontend
 from tests.support.in_memory.loop_server import Server
 from tests.support.in_memory.paired_states import PairedStates
@@ -65,7 +65,7 @@ def store(request):
 
 
 def test_a_correct_store_passes_the_audit_and_the_items_of_all_pages_are_listed(store, monkeypatch):
-    monkeypatch.setattr("emporium._roles.catalog.items.inventory.MAX_PAGE_ITEMS", 2)
+    monkeypatch.setattr("emporium.roles.catalog.items.inventory.MAX_PAGE_ITEMS", 2)
     audit = store.audit().json
     assert (audit["good"], audit["item_count"], audit["next"]) == (True, 5, None)
     assert [item["held"] for item in audit["items"]] == [0, 0, 2, 2, 0]
@@ -99,7 +99,7 @@ def test_the_digest_route_merges_the_item_totals_from_every_page_that_the_replic
     monkeypatch, role
 ):
     """The items are JSON text, under both released field names."""
-    monkeypatch.setattr("emporium._core.ledger.columns.PAGE_RECORDS", 2)
+    monkeypatch.setattr("emporium.core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]
     with Flask(__name__).test_request_context():
         found = digest_response(lambda query: respond(pair, role, query), CopyDigest()).json
@@ -117,7 +117,7 @@ def served(monkeypatch):
     store = Store()
     with Server(store.shop.client.application) as server:
         server.store, server.whole = store, store.audit("?limit=5").data
-        monkeypatch.setattr("emporium._roles.frontend.api.bodies.audit_response.MAX_PAGE_ITEMS", 2)
+        monkeypatch.setattr("emporium.roles.frontend.api.bodies.audit_response.MAX_PAGE_ITEMS", 2)
         yield server
 
 
@@ -159,7 +159,7 @@ def test_a_streamed_audit_above_the_concurrency_limit_gets_503_until_a_slot_is_f
     served, monkeypatch
 ):
     """Requests for a single page are still served."""
-    monkeypatch.setattr("emporium._core.http.server.long_bodies.MAX_BODIES", 1)
+    monkeypatch.setattr("emporium.core.http.server.long_bodies.MAX_BODIES", 1)
     client = stalled(served)
     assert served.ask(AUDIT).status == 503
     assert served.ask(AUDIT.replace(b"audit", b"audit?limit=5")).status == 200

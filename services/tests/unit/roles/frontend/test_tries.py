@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.contracts.health.leaders import NO_REPLICA
-from emporium._core.ops import errors
-from emporium._roles.frontend.routing.tries import LONGEST_PAUSE_MS, Tries
-from emporium._roles.frontend.routing.view import ObservedLeader
+from emporium.core.contracts.health.leaders import NO_REPLICA
+from emporium.core.ops import errors
+from emporium.roles.frontend.routing.tries import LONGEST_PAUSE_MS, Tries
+from emporium.roles.frontend.routing.view import ObservedLeader
 
 
 class View:

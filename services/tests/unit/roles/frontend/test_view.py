@@ -7,8 +7,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from emporium._core.replication.messages import Heartbeat
-from emporium._roles.frontend.routing.view import REMEMBERED_CHANGES, ClusterView, ObservedLeader
+from emporium.core.replication.messages import Heartbeat
+from emporium.roles.frontend.routing.view import REMEMBERED_CHANGES, ClusterView, ObservedLeader
 
 TIMEOUT = 1_000.0
 ADDRESSES = {"catalog": ("h:1", "h:2", "h:3"), "order": ("h:11", "h:12", "h:13")}

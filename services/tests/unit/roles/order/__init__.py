@@ -1,1 +1,1 @@
-"""Tests of `emporium._roles.order`."""
+"""Tests of `emporium.roles.order`."""

@@ -16,22 +16,22 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import LedgerPart
-from emporium._core.contracts.messages.failures import OutcomeUnknown, Overloaded
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.catalog_requests import LedgerPart
+from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseConflict,
     PurchaseRefused,
 )
-from emporium._core.ledger.json_text import BadState
-from emporium._core.replication.effects import Answer, Call, CallReply, Pushed, Request, Seen
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.ledger_follower import LedgerFollower
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
-from emporium._roles.order.submissions import Submissions
+from emporium.core.ledger.json_text import BadState
+from emporium.core.replication.effects import Answer, Call, CallReply, Pushed, Request, Seen
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.ledger_follower import LedgerFollower
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
+from emporium.roles.order.submissions import Submissions
 from tests.support.fakes.fake_context import FakeContext, Sent, heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.restarts import restarted

@@ -6,15 +6,15 @@ from collections import Counter
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import reports
-from emporium._core.contracts.messages import shop_requests as requests
-from emporium._core.contracts.messages.catalog_requests import ChangeItem
-from emporium._core.contracts.messages.events import RELEASED, OrderChange
-from emporium._core.contracts.messages.failures import Malformed
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.rules.extended import batch_of, editing, without_resets
-from emporium._core.contracts.rules.used_items import uses_of
-from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.core.contracts.messages import reports
+from emporium.core.contracts.messages import shop_requests as requests
+from emporium.core.contracts.messages.catalog_requests import ChangeItem
+from emporium.core.contracts.messages.events import RELEASED, OrderChange
+from emporium.core.contracts.messages.failures import Malformed
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.rules.extended import batch_of, editing, without_resets
+from emporium.core.contracts.rules.used_items import uses_of
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.support.sampling import sampled
 from tests.unit.roles.order.test_conference import HALL, change, create, replacing, restart

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium._core.contracts.messages.shop_requests import Rejection
+from emporium.core.contracts.messages.shop_requests import Rejection
 from tests.support.in_memory.wired_shop import WiredShop, cart, confirm, edit
 
 

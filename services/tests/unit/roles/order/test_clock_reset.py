@@ -2,20 +2,20 @@
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as requests
-from emporium._core.contracts.messages.catalog_requests import ChangeItem, TakeFenced
-from emporium._core.contracts.messages.clock import ResetClock, ShiftClock
-from emporium._core.contracts.messages.events import OrderChange
-from emporium._core.contracts.messages.offers import ReadOffers
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.messages.reports import ListOrdersAt, ReadSales
-from emporium._core.contracts.rules.extended import batch_of, editing, with_order_values
-from emporium._core.replication import wire
-from emporium._lab.checkers.shop import check
-from emporium._lab.checkers.shop_model import ShopModel
-from emporium._roles.catalog.items.restocker import RestockPlan
-from emporium._tools.admin.inspect.order_history import OrderHistory
-from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin.inspect.order_history import OrderHistory
+from emporium.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.core.contracts.messages import shop_requests as requests
+from emporium.core.contracts.messages.catalog_requests import ChangeItem, TakeFenced
+from emporium.core.contracts.messages.clock import ResetClock, ShiftClock
+from emporium.core.contracts.messages.events import OrderChange
+from emporium.core.contracts.messages.offers import ReadOffers
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.messages.reports import ListOrdersAt, ReadSales
+from emporium.core.contracts.rules.extended import batch_of, editing, with_order_values
+from emporium.core.replication import wire
+from emporium.lab.checkers.shop import check
+from emporium.lab.checkers.shop_model import ShopModel
+from emporium.roles.catalog.items.restocker import RestockPlan
 from tests.simulation.clients.shop_recorder import events_of
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cart, confirm, key

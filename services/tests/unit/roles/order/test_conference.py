@@ -6,26 +6,26 @@ An item's `uses` names the items whose stock it also consumes, as a ticket uses 
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import shop_requests as requests
-from emporium._core.contracts.messages.cache_requests import item_key
-from emporium._core.contracts.messages.events import ItemState, OrderChange
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.contracts.messages.order_requests import Purchase, PurchaseConflict
-from emporium._core.contracts.rules import shop_limits
-from emporium._core.contracts.rules.extended import (
+from emporium.core.contracts.messages import shop_requests as requests
+from emporium.core.contracts.messages.cache_requests import item_key
+from emporium.core.contracts.messages.events import ItemState, OrderChange
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.contracts.messages.order_requests import Purchase, PurchaseConflict
+from emporium.core.contracts.rules import shop_limits
+from emporium.core.contracts.rules.extended import (
     batch_of,
     editing,
     order_values,
     with_item_values,
     with_order_values,
 )
-from emporium._core.contracts.rules.used_items import used_lines
-from emporium._core.ledger import event_feed
-from emporium._core.ledger.json_text import BadState
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._roles.order.sequencer import SaleSequencer
+from emporium.core.contracts.rules.used_items import used_lines
+from emporium.core.ledger import event_feed
+from emporium.core.ledger.json_text import BadState
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.order.sequencer import SaleSequencer
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 

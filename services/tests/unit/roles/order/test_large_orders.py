@@ -4,12 +4,12 @@ from unittest import mock
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.failures import OutcomeUnknown, Overloaded
-from emporium._core.contracts.rules import shop_limits
-from emporium._core.ledger import order_book, sales
-from emporium._roles.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium.core.contracts.rules import shop_limits
+from emporium.core.ledger import order_book, sales
+from emporium.roles.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, edit, key
 from tests.support.sampling import sampled
 

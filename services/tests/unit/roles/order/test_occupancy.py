@@ -5,13 +5,13 @@ from collections import Counter
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as requests
-from emporium._core.contracts.messages.catalog_requests import ChangeItem
-from emporium._core.contracts.messages.events import RELEASED
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.rules.extended import item_values, with_order_values
-from emporium._roles.catalog.items.capacity import MAX_BALANCES
-from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.core.contracts.messages import shop_requests as requests
+from emporium.core.contracts.messages.catalog_requests import ChangeItem
+from emporium.core.contracts.messages.events import RELEASED
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.rules.extended import item_values, with_order_values
+from emporium.roles.catalog.items.capacity import MAX_BALANCES
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.support.sampling import sampled
 from tests.unit.roles.order.test_capacity import DEDUCT, figures, venue

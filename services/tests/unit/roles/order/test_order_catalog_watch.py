@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from emporium._roles.order.catalog_watch import SILENCE_MS, CatalogWatch
+from emporium.roles.order.catalog_watch import SILENCE_MS, CatalogWatch
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START
 

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     FindOutcome,
     FollowLedger,
     LedgerMismatch,
@@ -14,15 +14,15 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeDecided,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import OutcomeUnknown, Unavailable
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.failures import OutcomeUnknown, Unavailable
+from emporium.core.contracts.messages.order_requests import (
     FindPurchase,
     OrderRecorded,
     RecordSales,
 )
-from emporium._core.ledger.sales import next_chain
-from emporium._core.replication import wire
-from emporium._roles.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
+from emporium.core.ledger.sales import next_chain
+from emporium.core.replication import wire
+from emporium.roles.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.orders_bench import SALES, buy, purchase, registered

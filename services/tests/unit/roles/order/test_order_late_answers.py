@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     FollowLedger,
     OrdersRegistered,
     RegisterOrders,
@@ -18,19 +18,19 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.failures import (
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.order_requests import (
     AskOrderDigest,
     OrderRecorded,
     PurchaseConflict,
     ReadOrder,
 )
-from emporium._core.replication.effects import (
+from emporium.core.replication.effects import (
     UNKNOWN,
     Answer,
     Call,
@@ -39,8 +39,8 @@ from emporium._core.replication.effects import (
     Request,
     Seen,
 )
-from emporium._roles.order.service import OPEN_LIMIT, OrderService
-from emporium._roles.order.submissions import _MAX_OPEN, RESUBMIT_MS
+from emporium.roles.order.service import OPEN_LIMIT, OrderService
+from emporium.roles.order.submissions import _MAX_OPEN, RESUBMIT_MS
 from tests.support.fakes.fake_context import FakeContext, Said, heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.orders_bench import SALES, Orders, only_purchases, purchase, registered

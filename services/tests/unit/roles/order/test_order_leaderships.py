@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -15,20 +15,20 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.failures import (
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseRefused,
 )
-from emporium._core.contracts.rules.limits import EPOCH, GROUP
-from emporium._core.replication.effects import NOT_LEADER
-from emporium._roles.order.forwarding import BUFFER_LIMIT
+from emporium.core.contracts.rules.limits import EPOCH, GROUP
+from emporium.core.replication.effects import NOT_LEADER
+from emporium.roles.order.forwarding import BUFFER_LIMIT
 from tests.support.fakes.fake_context import Said, heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.orders_bench import (

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -17,22 +17,22 @@ from emporium._core.contracts.messages.catalog_requests import (
     Sale,
     TakeFenced,
 )
-from emporium._core.contracts.messages.failures import NotLeader
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.contracts.rules.limits import EPOCH, FOLLOWED_SALES, GROUP
-from emporium._core.node.pending_requests import PendingRequests
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Call
-from emporium._roles.order.catalog_watch import CatalogWatch
-from emporium._roles.order.ledger_follower import (
+from emporium.core.contracts.messages.failures import NotLeader
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.contracts.rules.limits import EPOCH, FOLLOWED_SALES, GROUP
+from emporium.core.node.pending_requests import PendingRequests
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Call
+from emporium.roles.order.catalog_watch import CatalogWatch
+from emporium.roles.order.ledger_follower import (
     MISMATCH_RETRY_MS,
     RENEW_MS,
     RETRY_MS,
     LedgerFollower,
 )
-from emporium._roles.order.recorder import SaleRecorder
-from emporium._roles.order.sequencer import BUFFER_LIMIT
-from emporium._roles.order.state_machine import OrderState
+from emporium.roles.order.recorder import SaleRecorder
+from emporium.roles.order.sequencer import BUFFER_LIMIT
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext, heartbeat
 from tests.support.in_memory.catalog_data import START, sales_of
 

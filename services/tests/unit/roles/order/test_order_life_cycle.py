@@ -3,11 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import ChangeItem, TakeConflict, TakeDecided
-from emporium._core.contracts.messages.events import EVENTS_LEVEL, ItemState
-from emporium._core.contracts.messages.ledger_rows import LedgerRows
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import ChangeItem, TakeConflict, TakeDecided
+from emporium.core.contracts.messages.events import EVENTS_LEVEL, ItemState
+from emporium.core.contracts.messages.ledger_rows import LedgerRows
+from emporium.core.contracts.messages.order_requests import (
     FindPurchase,
     OrderMissing,
     OrdersSince,
@@ -15,15 +15,15 @@ from emporium._core.contracts.messages.order_requests import (
     PurchaseConflict,
     ReadOrder,
 )
-from emporium._core.contracts.messages.shop_requests import Rejection
-from emporium._core.contracts.rules import shop_limits
-from emporium._core.ledger.event_keys import of_customer
-from emporium._core.replication import wire
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots.rows import Rows
-from emporium._core.storage.journal import Journal
-from emporium._roles.catalog.items.restocker import RestockPlan
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.messages.shop_requests import Rejection
+from emporium.core.contracts.rules import shop_limits
+from emporium.core.ledger.event_keys import of_customer
+from emporium.core.replication import wire
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots.rows import Rows
+from emporium.core.storage.journal import Journal
+from emporium.roles.catalog.items.restocker import RestockPlan
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
     FollowLedger,
@@ -20,8 +20,8 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import Malformed, NotLeader, Unavailable
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.failures import Malformed, NotLeader, Unavailable
+from emporium.core.contracts.messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,
@@ -34,10 +34,10 @@ from emporium._core.contracts.messages.order_requests import (
     ReadOrder,
     RecordSales,
 )
-from emporium._core.replication import wire
-from emporium._core.replication.effects import NOT_LEADER, UNAVAILABLE, Request
-from emporium._roles.order.lookups import WAITING_LIMIT
-from emporium._roles.order.service import RECORD_PAUSE_MS
+from emporium.core.replication import wire
+from emporium.core.replication.effects import NOT_LEADER, UNAVAILABLE, Request
+from emporium.roles.order.lookups import WAITING_LIMIT
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.orders_bench import SALES, Orders, buy, purchase, registered

@@ -6,16 +6,16 @@ from math import inf
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import Sale
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.node.node import Context
-from emporium._core.node.pending_requests import PendingRequests
-from emporium._core.replication import wire
-from emporium._core.replication.effects import DONE, OVERLOADED, UNKNOWN, Answer
-from emporium._roles.order.recorder import AGAIN_MS, BATCH_SALES, SaleRecorder
-from emporium._roles.order.sequencer import IN_FLIGHT_LIMIT
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.catalog_requests import Sale
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.node.node import Context
+from emporium.core.node.pending_requests import PendingRequests
+from emporium.core.replication import wire
+from emporium.core.replication.effects import DONE, OVERLOADED, UNKNOWN, Answer
+from emporium.roles.order.recorder import AGAIN_MS, BATCH_SALES, SaleRecorder
+from emporium.roles.order.sequencer import IN_FLIGHT_LIMIT
+from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext
 from tests.support.in_memory.catalog_data import sales_of
 

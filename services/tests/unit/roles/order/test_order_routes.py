@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from flask.testing import FlaskClient
 
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
-from emporium._core.http.web import web
-from emporium._core.node.app import ReplicaDependencies, create_app
-from emporium._core.replication import messages as m
-from emporium._roles.editions import find_edition
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
+from emporium.core.http.web import web
+from emporium.core.node.app import ReplicaDependencies, create_app
+from emporium.core.replication import messages as m
+from emporium.editions import find_edition
 from tests.support.fakes.fake_store import FakeStore
 from tests.support.fakes.fakes import FakeReplica
 from tests.support.in_memory.frontend import OPERATOR, TOKEN

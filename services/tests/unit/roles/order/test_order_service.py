@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     SELL,
     FindOutcome,
     FollowLedger,
@@ -16,24 +16,24 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium._core.contracts.messages.order_requests import (
+from emporium.core.contracts.messages.order_requests import (
     FindPurchase,
     OrderRecorded,
     PurchaseConflict,
     PurchaseRefused,
     ReadOrder,
 )
-from emporium._core.replication.effects import OVERLOADED
-from emporium._roles.order.ledger_follower import RETRY_MS
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
+from emporium.core.replication.effects import OVERLOADED
+from emporium.roles.order.ledger_follower import RETRY_MS
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START, sales_of
 from tests.support.in_memory.orders_bench import SALES, buy, only_purchases, purchase, registered

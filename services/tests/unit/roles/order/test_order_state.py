@@ -9,13 +9,13 @@ from collections.abc import Callable
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import BUY, SELL, Sale, StockTaken
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.contracts.messages.order_requests import RecordSales, SalesRecorded
-from emporium._core.ledger.json_text import BadState
-from emporium._core.replication import wire
-from emporium._core.replication.wire import Unsupported
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.catalog_requests import BUY, SELL, Sale, StockTaken
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.messages.order_requests import RecordSales, SalesRecorded
+from emporium.core.ledger.json_text import BadState
+from emporium.core.replication import wire
+from emporium.core.replication.wire import Unsupported
+from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.catalog_data import open_catalog, sales_of, take
 from tests.support.in_memory.restarts import old_snapshot, restarted, whole
 

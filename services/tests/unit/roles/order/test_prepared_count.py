@@ -5,8 +5,8 @@ from itertools import count
 
 import pytest
 
-from emporium._core.contracts.messages.level_preparation import COMPLETE, PrepareCount
-from emporium._core.ledger import live_orders
+from emporium.core.contracts.messages.level_preparation import COMPLETE, PrepareCount
+from emporium.core.ledger import live_orders
 from tests.support.in_memory import wired_shop
 from tests.support.in_memory.wired_shop import cancel, cart, confirm
 from tests.unit.roles.order.test_capacity import seats, venue

@@ -3,13 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import TakeDecided
-from emporium._core.contracts.messages.failures import OutcomeUnknown
-from emporium._core.contracts.messages.ledger_rows import LedgerRows
-from emporium._core.contracts.messages.order_requests import OrderMissing, Purchase
-from emporium._roles.order.service import OrderService
-from emporium._roles.order.state_machine import OrderState
-from emporium._roles.order.submissions import RESUBMIT_MS
+from emporium.core.contracts.messages.catalog_requests import TakeDecided
+from emporium.core.contracts.messages.failures import OutcomeUnknown
+from emporium.core.contracts.messages.ledger_rows import LedgerRows
+from emporium.core.contracts.messages.order_requests import OrderMissing, Purchase
+from emporium.roles.order.service import OrderService
+from emporium.roles.order.state_machine import OrderState
+from emporium.roles.order.submissions import RESUBMIT_MS
 from tests.support.fakes.fake_context import FakeContext, Replica, heartbeat
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, key
 

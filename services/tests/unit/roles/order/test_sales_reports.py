@@ -5,14 +5,14 @@ from collections import Counter
 
 import pytest
 
-from emporium._core.contracts.messages import reports
-from emporium._core.contracts.messages.events import OrderChange
-from emporium._core.contracts.messages.order_requests import OrderMissing, Purchase
-from emporium._core.contracts.messages.shop_requests import ListOrders
-from emporium._core.contracts.rules.used_items import as_ordered
-from emporium._core.ledger import sales_series, sales_tally
-from emporium._core.ledger.sales_series import SalesSeries
-from emporium._core.replication.feature_levels import levels
+from emporium.core.contracts.messages import reports
+from emporium.core.contracts.messages.events import OrderChange
+from emporium.core.contracts.messages.order_requests import OrderMissing, Purchase
+from emporium.core.contracts.messages.shop_requests import ListOrders
+from emporium.core.contracts.rules.used_items import as_ordered
+from emporium.core.ledger import sales_series, sales_tally
+from emporium.core.ledger.sales_series import SalesSeries
+from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.support.sampling import sampled
 from tests.unit.roles.order.test_conference import HALL, change, create, replacing

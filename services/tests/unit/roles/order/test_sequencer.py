@@ -8,9 +8,9 @@ import random
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import Sale
-from emporium._core.ledger.sales import row_of
-from emporium._roles.order.sequencer import BUFFER_LIMIT, IN_FLIGHT_LIMIT, SaleSequencer
+from emporium.core.contracts.messages.catalog_requests import Sale
+from emporium.core.ledger.sales import row_of
+from emporium.roles.order.sequencer import BUFFER_LIMIT, IN_FLIGHT_LIMIT, SaleSequencer
 from tests.support.in_memory.catalog_data import sales_of
 
 SALES = sales_of(BUFFER_LIMIT + 300)

@@ -2,19 +2,19 @@
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
-from emporium._core.contracts.messages.ledger_rows import (
+from emporium.core.contracts.messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
+from emporium.core.contracts.messages.ledger_rows import (
     ROWS_LEVEL,
     LedgerRows,
     RecordRows,
     RowTaken,
 )
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.ledger.sales import first_chain, row_for_new_group
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._core.replication.messages import SetLevel
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.ledger.sales import first_chain, row_for_new_group
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import SetLevel
+from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, edit, key
 

@@ -4,8 +4,8 @@ from typing import Annotated
 
 import pytest
 
-from emporium._core.contracts.rules.attribute_kinds import About, Attributes, Count, declared
-from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.core.contracts.rules.attribute_kinds import About, Attributes, Count, declared
+from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 
 
 @pytest.mark.parametrize("each", ITEM_ATTRIBUTES + ORDER_ATTRIBUTES, ids=lambda each: each.name)

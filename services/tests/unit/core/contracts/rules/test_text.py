@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.contracts.rules.limits import text_problem
-from emporium._core.contracts.rules.text import in_a_line, is_text
-from emporium._core.http.web import web
-from emporium._core.ops import errors
-from emporium._core.ops.telemetry import activity_log, logs
-from emporium._core.ops.telemetry.activity_log import ActivityLog
-from emporium._roles.editions.files import FileError, parse_items
+from emporium.core.contracts.rules.limits import text_problem
+from emporium.core.contracts.rules.text import in_a_line, is_text
+from emporium.core.http.web import web
+from emporium.core.ops import errors
+from emporium.core.ops.telemetry import activity_log, logs
+from emporium.core.ops.telemetry.activity_log import ActivityLog
+from emporium.editions.files import FileError, parse_items
 
 TEXTS = [
     "東京　大学",  # U+3000

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.election`."""
+"""Tests of `emporium.core.replication.election`."""

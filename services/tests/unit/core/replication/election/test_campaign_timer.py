@@ -6,11 +6,11 @@ import math
 
 import pytest
 
-from emporium._core.replication.effects import Nominated
-from emporium._core.replication.election.campaign_timer import CampaignTimer
-from emporium._core.replication.election.policies.leader import PickedLeader
-from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
-from emporium._core.replication.election.policy import Policy
+from emporium.core.replication.effects import Nominated
+from emporium.core.replication.election.campaign_timer import CampaignTimer
+from emporium.core.replication.election.policies.leader import PickedLeader
+from emporium.core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium.core.replication.election.policy import Policy
 from tests.support.in_memory.parts import Parts
 
 TIMEOUT = 400.0

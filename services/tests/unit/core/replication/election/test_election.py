@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.election.election import Election
-from emporium._core.replication.election.policies.leader import PickedLeader
-from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
-from emporium._core.replication.election.policies.raft import Raft
-from emporium._core.replication.election.policy import Policy
-from emporium._core.replication.states import State
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.election.election import Election
+from emporium.core.replication.election.policies.leader import PickedLeader
+from emporium.core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium.core.replication.election.policies.raft import Raft
+from emporium.core.replication.election.policy import Policy
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 GRANTED, REFUSED = True, False

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.election.log_sync import LogSync
-from emporium._core.replication.states import State
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.election.log_sync import LogSync
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 

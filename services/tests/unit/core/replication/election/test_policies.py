@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._core.ops.config.settings import MODES
-from emporium._core.replication.election.policies import POLICIES, policy_of
-from emporium._core.replication.election.policies.leader import PickedLeader
-from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
-from emporium._core.replication.election.policies.raft import Raft
-from emporium._core.replication.election.policy import CampaignView, Policy, rank
+from emporium.core.ops.config.settings import MODES
+from emporium.core.replication.election.policies import POLICIES, policy_of
+from emporium.core.replication.election.policies.leader import PickedLeader
+from emporium.core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium.core.replication.election.policies.raft import Raft
+from emporium.core.replication.election.policy import CampaignView, Policy, rank
 
 TIMEOUT = 400.0
 

@@ -7,16 +7,16 @@ import math
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
-from emporium._core.replication.election.transfer import (
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium.core.replication.election.transfer import (
     LOST_LEADERSHIP_MEMORY_MS,
     LeadershipTransfer,
 )
-from emporium._core.replication.heartbeats import status
-from emporium._core.replication.states import State
+from emporium.core.replication.heartbeats import status
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 TABLE = (("holder", 200.0),)

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.feature_levels`."""
+"""Tests of `emporium.core.replication.feature_levels`."""

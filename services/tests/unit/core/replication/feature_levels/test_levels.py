@@ -6,26 +6,26 @@ from dataclasses import replace
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import AskDigest
-from emporium._core.contracts.messages.failures import LevelTooLow
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.net.frames import Versions
-from emporium._core.net.streams import credentials_of
-from emporium._core.node.node import Node
-from emporium._core.ops.errors import of_failure
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication import wire
-from emporium._core.replication.core import Core
-from emporium._core.replication.feature_levels.level_change import LevelChange
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.storage.backup import Backup, decode_backup, encode_backup, verify_journal
-from emporium._core.storage.journal import Journal
-from emporium._core.storage.memory_journal import MemoryJournal
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState, data_set
-from emporium._roles.editions import find_edition
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.catalog_requests import AskDigest
+from emporium.core.contracts.messages.failures import LevelTooLow
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.net.frames import Versions
+from emporium.core.net.streams import credentials_of
+from emporium.core.node.node import Node
+from emporium.core.ops.errors import of_failure
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication import wire
+from emporium.core.replication.core import Core
+from emporium.core.replication.feature_levels.level_change import LevelChange
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.storage.backup import Backup, decode_backup, encode_backup, verify_journal
+from emporium.core.storage.journal import Journal
+from emporium.core.storage.memory_journal import MemoryJournal
+from emporium.editions import find_edition
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.parts import Parts
 from tests.support.loopback import SECRET, dialling, listening
 from tests.support.waiting import eventually

@@ -8,23 +8,23 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
     RegisterOrders,
     RequestTake,
 )
-from emporium._core.contracts.messages.order_requests import RecordSales
-from emporium._core.ledger.sales import keys_of_rows, next_chain, row_of
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication import wire
-from emporium._core.replication.log.log import chain_hash
-from emporium._core.replication.wire import Unsupported
-from emporium._roles.catalog.items.restocker import RestockPlan
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
-from emporium._roles.order.sequencer import SaleSequencer
-from emporium._roles.order.state_machine import OrderState
+from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.ledger.sales import keys_of_rows, next_chain, row_of
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication import wire
+from emporium.core.replication.log.log import chain_hash
+from emporium.core.replication.wire import Unsupported
+from emporium.roles.catalog.items.restocker import RestockPlan
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.sequencer import SaleSequencer
+from emporium.roles.order.state_machine import OrderState
 from tests.fuzz.group import Group, Member
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.catalog_data import (

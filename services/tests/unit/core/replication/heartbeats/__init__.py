@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.heartbeats`."""
+"""Tests of `emporium.core.replication.heartbeats`."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication.heartbeats.lag import MOST, Lag
+from emporium.core.replication.heartbeats.lag import MOST, Lag
 from tests.unit.core.replication.test_group_rules import group
 
 

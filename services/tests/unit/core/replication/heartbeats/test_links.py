@@ -1,7 +1,7 @@
 """Round-trip times measured from vitals, between processes with unrelated clocks (PROTOCOL 2.6)."""
 
-from emporium._core.replication.heartbeats.links import MAX_PEERS, Links
-from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE, Vitals
+from emporium.core.replication.heartbeats.links import MAX_PEERS, Links
+from emporium.core.replication.heartbeats.vital_signs import UNREACHABLE, Vitals
 
 A, B = ("order", 0), ("catalog", 1)
 B_AHEAD_MS = 1e6

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._core.replication.heartbeats.outliers import Outliers
-from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE
+from emporium.core.replication.heartbeats.outliers import Outliers
+from emporium.core.replication.heartbeats.vital_signs import UNREACHABLE
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium._core.replication.heartbeats.status import heartbeat, status
-from emporium._core.replication.states import State
+from emporium.core.replication.heartbeats.status import heartbeat, status
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.log`."""
+"""Tests of `emporium.core.replication.log`."""

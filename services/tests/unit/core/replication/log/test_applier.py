@@ -8,13 +8,13 @@ from collections.abc import Container
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.effects import Durable, Persist, VotedFor
-from emporium._core.replication.log.applier import ROWS_A_WRITE, Applier
-from emporium._core.replication.membership.voters import addition, removal
-from emporium._core.replication.snapshots.rows import Row
-from emporium._core.replication.state_machine import Outcome, Section
-from emporium._core.storage.memory_journal import MemoryJournal
+from emporium.core.replication import messages as m
+from emporium.core.replication.effects import Durable, Persist, VotedFor
+from emporium.core.replication.log.applier import ROWS_A_WRITE, Applier
+from emporium.core.replication.membership.voters import addition, removal
+from emporium.core.replication.snapshots.rows import Row
+from emporium.core.replication.state_machine import Outcome, Section
+from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.follower import Follower
-from emporium._core.replication.log.halting import Halt
-from emporium._core.replication.log.log import Log, LogBroken
-from emporium._core.replication.log.replicator import IN_FLIGHT
-from emporium._core.replication.membership.voters import replacement
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.follower import Follower
+from emporium.core.replication.log.halting import Halt
+from emporium.core.replication.log.log import Log, LogBroken
+from emporium.core.replication.log.replicator import IN_FLIGHT
+from emporium.core.replication.membership.voters import replacement
 from tests.support.in_memory.parts import Parts
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.leadership import Leadership
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.leadership import Leadership
 from tests.support.in_memory.parts import Parts
 
 

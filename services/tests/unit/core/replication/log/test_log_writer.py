@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.log import Log, LogBroken
-from emporium._core.replication.membership.voters import addition
-from emporium._core.replication.states import InvariantError
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.log import Log, LogBroken
+from emporium.core.replication.membership.voters import addition
+from emporium.core.replication.states import InvariantError
 from tests.support.in_memory.parts import Parts
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication.log.log import Log, LogBroken, chain_hash
-from emporium._core.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry
+from emporium.core.replication.log.log import Log, LogBroken, chain_hash
+from emporium.core.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry
 
 
 def filled(*epochs: int) -> Log:

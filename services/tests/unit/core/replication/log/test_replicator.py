@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.replicator import IN_FLIGHT, Replicator
-from emporium._core.replication.membership.voters import replacement
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.replicator import IN_FLIGHT, Replicator
+from emporium.core.replication.membership.voters import replacement
 from tests.support.in_memory.parts import Parts
 
 

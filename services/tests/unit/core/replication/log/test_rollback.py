@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
-from emporium._core.replication.snapshots.proofs import ABANDONED, MISSING, KnownProofs, RowProof
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
+from emporium.core.replication.snapshots.proofs import ABANDONED, MISSING, KnownProofs, RowProof
 from tests.support.in_memory.core_script import Group
 from tests.support.sampling import sampled
 

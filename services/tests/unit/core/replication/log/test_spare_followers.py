@@ -4,8 +4,8 @@ import math
 
 import pytest
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.states import State
+from emporium.core.replication import messages as m
+from emporium.core.replication.states import State
 from tests.unit.core.replication.log.test_replicator import replicating
 
 

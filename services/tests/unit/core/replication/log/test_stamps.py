@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     RegisterOrders,
     RequestTake,
@@ -15,15 +15,15 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.node.node import Node
-from emporium._core.replication import effects as fx
-from emporium._core.replication.core import Core
-from emporium._core.replication.heartbeats import status
-from emporium._core.replication.log.stamps import StampedTime
-from emporium._core.replication.settings import CoreSettings
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.node.node import Node
+from emporium.core.replication import effects as fx
+from emporium.core.replication.core import Core
+from emporium.core.replication.heartbeats import status
+from emporium.core.replication.log.stamps import StampedTime
+from emporium.core.replication.settings import CoreSettings
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import DATA, START, take_stock
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from operator import attrgetter
 
-from emporium._core.replication.reads.rounds import Rounds
+from emporium.core.replication.reads.rounds import Rounds
 from tests.support.in_memory.parts import Parts
 
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.membership`."""
+"""Tests of `emporium.core.replication.membership`."""

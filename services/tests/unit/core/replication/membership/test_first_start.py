@@ -8,16 +8,16 @@ from dataclasses import replace
 import pytest
 from msgspec.structs import replace as replace_fields
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.core import Core
-from emporium._core.replication.effects import Durable
-from emporium._core.replication.membership.bootstrap import OtherGroupError, bootstrap_entry
-from emporium._core.replication.membership.first_start import FirstStart
-from emporium._core.replication.outbox import Outbox
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.state import state_at_start
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.core import Core
+from emporium.core.replication.effects import Durable
+from emporium.core.replication.membership.bootstrap import OtherGroupError, bootstrap_entry
+from emporium.core.replication.membership.first_start import FirstStart
+from emporium.core.replication.outbox import Outbox
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.state import state_at_start
 from tests.support.in_memory.core_script import Group
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import VOTERS, Parts

@@ -6,11 +6,11 @@ import math
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.membership.membership import Membership
-from emporium._core.replication.state import PeerState
-from emporium._core.replication.states import State
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.membership.membership import Membership
+from emporium.core.replication.state import PeerState
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 

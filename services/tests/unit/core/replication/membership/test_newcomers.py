@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import messages as m
-from emporium._core.replication.membership.newcomers import (
+from emporium.core.replication import messages as m
+from emporium.core.replication.membership.newcomers import (
     LARGEST_GROUP,
     REFUSALS_REPORTED,
     Newcomers,

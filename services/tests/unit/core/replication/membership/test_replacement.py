@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.replication import effects as fx
-from emporium._core.replication import messages as m
-from emporium._core.replication.core import Core
-from emporium._core.replication.log.log import Log
-from emporium._core.replication.membership.bootstrap import bootstrap_entry
-from emporium._core.replication.membership.voters import replacement
-from emporium._core.replication.settings import CoreSettings
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.replication import effects as fx
+from emporium.core.replication import messages as m
+from emporium.core.replication.core import Core
+from emporium.core.replication.log.log import Log
+from emporium.core.replication.membership.bootstrap import bootstrap_entry
+from emporium.core.replication.membership.voters import replacement
+from emporium.core.replication.settings import CoreSettings
 from tests.support.in_memory.core_script import WALL_MS
 from tests.support.in_memory.core_script_words import Words
 

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from emporium._core.replication.membership.voters import (
+from emporium.core.replication.membership.voters import (
     VoterList,
     Voters,
     addition,
@@ -16,7 +16,7 @@ from emporium._core.replication.membership.voters import (
     removal,
     replacement,
 )
-from emporium._core.replication.messages import ADD, NOOP, REMOVE, REPLACE, Entry
+from emporium.core.replication.messages import ADD, NOOP, REMOVE, REPLACE, Entry
 
 Voter = tuple[int, str]
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.reads`."""
+"""Tests of `emporium.core.replication.reads`."""

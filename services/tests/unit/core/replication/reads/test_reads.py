@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import pytest
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.reads.reads import Reads
-from emporium._core.replication.states import State
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.reads.reads import Reads
+from emporium.core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium._core.replication.snapshots`."""
+"""Tests of `emporium.core.replication.snapshots`."""

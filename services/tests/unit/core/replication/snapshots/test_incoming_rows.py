@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium._core.replication.effects import Persist
-from emporium._core.replication.snapshots.incoming_rows import IncomingRows
-from emporium._core.replication.snapshots.rows import Rows
-from emporium._core.storage.journal import Journal, Storage
-from emporium._core.storage.memory_journal import MemoryJournal
+from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots.incoming_rows import IncomingRows
+from emporium.core.replication.snapshots.rows import Rows
+from emporium.core.storage.journal import Journal, Storage
+from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.core_script_words import Words
 
 TEXTS = [f"{number} word" for number in range(1, 13)]

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from emporium._core.replication.snapshots.rows import Row, Rows
+from emporium.core.replication.snapshots.rows import Row, Rows
 
 
 class Table:

@@ -7,16 +7,16 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.heartbeats.status import status
-from emporium._core.replication.log.applier import Applier
-from emporium._core.replication.membership.bootstrap import digest_of
-from emporium._core.replication.snapshots.rows import Row
-from emporium._core.replication.snapshots.state_transfer import StateTransfer
-from emporium._core.replication.states import State
-from emporium._core.storage.memory_journal import MemoryJournal, open_memory
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.heartbeats.status import status
+from emporium.core.replication.log.applier import Applier
+from emporium.core.replication.membership.bootstrap import digest_of
+from emporium.core.replication.snapshots.rows import Row
+from emporium.core.replication.snapshots.state_transfer import StateTransfer
+from emporium.core.replication.states import State
+from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts
 

@@ -7,17 +7,17 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.net import frames
-from emporium._core.replication import effects as fx
-from emporium._core.replication import events as ev
-from emporium._core.replication import messages as m
-from emporium._core.replication.log.applier import Applier
-from emporium._core.replication.log.log import part_of, wire_bytes
-from emporium._core.replication.membership.bootstrap import bootstrap_entry, digest_of, named_digest
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.snapshots.rows import NoTable, Row
-from emporium._core.replication.snapshots.state_transfer import StateTransfer
-from emporium._core.storage.memory_journal import open_memory
+from emporium.core.net import frames
+from emporium.core.replication import effects as fx
+from emporium.core.replication import events as ev
+from emporium.core.replication import messages as m
+from emporium.core.replication.log.applier import Applier
+from emporium.core.replication.log.log import part_of, wire_bytes
+from emporium.core.replication.membership.bootstrap import bootstrap_entry, digest_of, named_digest
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.snapshots.rows import NoTable, Row
+from emporium.core.replication.snapshots.state_transfer import StateTransfer
+from emporium.core.storage.memory_journal import open_memory
 from tests.support.in_memory.core_script import Group, Process
 from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts

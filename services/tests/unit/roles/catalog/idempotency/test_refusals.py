@@ -6,7 +6,7 @@ import base64
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     REASONS,
     SELL,
     ItemChanged,
@@ -15,11 +15,11 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.replication.wire import Unsupported
-from emporium._roles.catalog.idempotency import outcomes as outcomes_module
-from emporium._roles.catalog.idempotency.pages import PAGE_RECORDS
-from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS, MOST_AGED, Refusals
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.replication.wire import Unsupported
+from emporium.roles.catalog.idempotency import outcomes as outcomes_module
+from emporium.roles.catalog.idempotency.pages import PAGE_RECORDS
+from emporium.roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS, MOST_AGED, Refusals
 from tests.support.in_memory.catalog_data import START, change, open_catalog, take
 from tests.support.in_memory.restarts import restarted
 from tests.unit.roles.catalog.test_catalog_state import check_books, check_roundtrip, stock

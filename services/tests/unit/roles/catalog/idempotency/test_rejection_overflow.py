@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium._core.contracts.messages.failures import Overloaded
-from emporium._core.contracts.messages.order_requests import FindPurchase, Purchase
-from emporium._roles.catalog.idempotency import overflow
-from emporium._roles.catalog.idempotency.refusals import COST_BYTES
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.messages.failures import Overloaded
+from emporium.core.contracts.messages.order_requests import FindPurchase, Purchase
+from emporium.roles.catalog.idempotency import overflow
+from emporium.roles.catalog.idempotency.refusals import COST_BYTES
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.wired_shop import WiredShop, cart, edit, key
 
 KEPT = 3

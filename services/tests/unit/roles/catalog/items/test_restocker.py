@@ -7,19 +7,19 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages.catalog_requests import (
     MOST_STOCK,
     AskDigest,
     ItemsRestocked,
     RequestTake,
     RestockItems,
 )
-from emporium._core.replication import wire
-from emporium._core.replication.effects import UNKNOWN
-from emporium._core.replication.wire import Unsupported
-from emporium._roles.catalog.items.restocker import RestockPlan
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.replication import wire
+from emporium.core.replication.effects import UNKNOWN
+from emporium.core.replication.wire import Unsupported
+from emporium.roles.catalog.items.restocker import RestockPlan
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.catalog_data import START, open_catalog, take, take_stock
 from tests.unit.roles.catalog.test_catalog_state import check_books, check_roundtrip, lines, stock

@@ -5,10 +5,10 @@ from unicodedata import normalize
 
 import pytest
 
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import ItemEdit
-from emporium._roles.catalog.items import search
-from emporium._roles.catalog.items.inventory import Inventory
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import ItemEdit
+from emporium.roles.catalog.items import search
+from emporium.roles.catalog.items.inventory import Inventory
 
 
 @pytest.fixture

@@ -7,14 +7,14 @@ from unittest import mock
 
 import pytest
 
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import CreateItems, ReadFeed
-from emporium._core.ledger import order_book
-from emporium._core.ledger.sales import keys_of_rows
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.frontend.events import pages
-from emporium._tools.admin.inspect.order_history import OrderHistory
-from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.admin.inspect.order_history import OrderHistory
+from emporium.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import CreateItems, ReadFeed
+from emporium.core.ledger import order_book
+from emporium.core.ledger.sales import keys_of_rows
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.frontend.events import pages
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.support.sampling import sampled
 

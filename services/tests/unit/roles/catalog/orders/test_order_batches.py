@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.cache_requests import LISTS, item_key, topic_key
-from emporium._core.contracts.messages.catalog_requests import (
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.cache_requests import LISTS, item_key, topic_key
+from emporium.core.contracts.messages.catalog_requests import (
     RequestTake,
     StockTaken,
     Take,
@@ -19,20 +19,20 @@ from emporium._core.contracts.messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium._core.contracts.messages.failures import (
+from emporium.core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
 )
-from emporium._core.contracts.rules.extended import batch_of, editing
-from emporium._core.node.pending_requests import PendingRequests
-from emporium._core.replication import effects as fx
-from emporium._core.replication import wire
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.catalog.orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
-from emporium._roles.catalog.service import OPEN_LIMIT, CatalogService
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.rules.extended import batch_of, editing
+from emporium.core.node.pending_requests import PendingRequests
+from emporium.core.replication import effects as fx
+from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.catalog.orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
+from emporium.roles.catalog.service import OPEN_LIMIT, CatalogService
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
 

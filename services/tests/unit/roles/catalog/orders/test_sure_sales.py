@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 
-from emporium._core.contracts.messages.catalog_requests import RequestTake
-from emporium._roles.catalog.service import CatalogService
+from emporium.core.contracts.messages.catalog_requests import RequestTake
+from emporium.roles.catalog.service import CatalogService
 from tests.support.fakes.fake_context import Replica
 from tests.support.in_memory.catalog_data import open_catalog, take_stock
 

@@ -7,11 +7,11 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.archive import ReadRows
-from emporium._core.contracts.messages.failures import NotLeader, Unavailable
-from emporium._core.replication import effects as fx
-from emporium._roles.catalog.replica.archive_feed import ArchiveFeed
-from emporium._tools.admin.archive import source
+from emporium.admin.archive import source
+from emporium.core.contracts.messages.archive import ReadRows
+from emporium.core.contracts.messages.failures import NotLeader, Unavailable
+from emporium.core.replication import effects as fx
+from emporium.roles.catalog.replica.archive_feed import ArchiveFeed
 from tests.support.in_memory.archived_shop import STORE, Shop
 
 

@@ -5,19 +5,19 @@ from itertools import count
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import RegisterOrders
-from emporium._core.contracts.messages.clock import CLOCK_LEVEL, ResetClock
-from emporium._core.contracts.messages.shop_requests import SubmitOrder
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.node.node import Node
-from emporium._core.replication import effects as fx
-from emporium._core.replication.core import Core
-from emporium._core.replication.log.stamps import StampedTime
-from emporium._core.replication.messages import Envelope
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.state import State
-from emporium._roles.catalog.service import CatalogService
-from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium.core.contracts.messages.catalog_requests import RegisterOrders
+from emporium.core.contracts.messages.clock import CLOCK_LEVEL, ResetClock
+from emporium.core.contracts.messages.shop_requests import SubmitOrder
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.node.node import Node
+from emporium.core.replication import effects as fx
+from emporium.core.replication.core import Core
+from emporium.core.replication.log.stamps import StampedTime
+from emporium.core.replication.messages import Envelope
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.state import State
+from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.state_machine import CatalogState, data_set
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.wired_shop import ITEMS, cart
 

@@ -5,18 +5,18 @@ import json
 
 import pytest
 
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.shop_requests import CreateItems, ItemCommand
-from emporium._core.leases.manager import LeaseManager
-from emporium._core.ledger import columns
-from emporium._core.replication import effects as fx
-from emporium._core.replication import wire
-from emporium._core.replication.core import Core
-from emporium._core.replication.log import applier
-from emporium._core.replication.messages import SetLevel
-from emporium._core.replication.settings import CoreSettings
-from emporium._core.replication.snapshots import snapshot_text
-from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import CreateItems, ItemCommand
+from emporium.core.leases.manager import LeaseManager
+from emporium.core.ledger import columns
+from emporium.core.replication import effects as fx
+from emporium.core.replication import wire
+from emporium.core.replication.core import Core
+from emporium.core.replication.log import applier
+from emporium.core.replication.messages import SetLevel
+from emporium.core.replication.settings import CoreSettings
+from emporium.core.replication.snapshots import snapshot_text
+from emporium.roles.catalog.state_machine import CatalogState, data_set
 from tests.support.in_memory.catalog_data import START, change, take
 from tests.support.in_memory.paired_states import PairedStates
 from tests.support.in_memory.restarts import restarted

@@ -2,15 +2,15 @@
 
 import pytest
 
-from emporium._core.contracts.messages.catalog_requests import BUY, RegisterOrders
-from emporium._core.contracts.messages.clock import ResetClock
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.contracts.messages.missing_orders import ORDERS_MISSING, ResumeSales
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.contracts.messages.shop_requests import OrderResult
-from emporium._core.replication.effects import UNAVAILABLE
-from emporium._core.replication.snapshots.proofs import ABANDONED, RowProof
-from emporium._roles.catalog.items.restocker import RestockPlan
+from emporium.core.contracts.messages.catalog_requests import BUY, RegisterOrders
+from emporium.core.contracts.messages.clock import ResetClock
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.messages.missing_orders import ORDERS_MISSING, ResumeSales
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.messages.shop_requests import OrderResult
+from emporium.core.replication.effects import UNAVAILABLE
+from emporium.core.replication.snapshots.proofs import ABANDONED, RowProof
+from emporium.roles.catalog.items.restocker import RestockPlan
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 HISTORY = "0123456789abcdef-1"

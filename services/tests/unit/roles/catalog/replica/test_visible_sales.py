@@ -7,8 +7,8 @@ import random
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import BUY, Sale
-from emporium._roles.catalog.state_machine import CatalogState
+from emporium.core.contracts.messages.catalog_requests import BUY, Sale
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.sampling import sampled
 
 SALE = Sale(1, "r", "1", 1, BUY, 100, 1, "chain")

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.rules.extended import batch_of, editing
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.rules.extended import batch_of, editing
 from tests.support.in_memory.wired_frontend import CACHE_MODES, WiredFrontend
 from tests.support.in_memory.wired_shop import cancel, cart, confirm, edit, key
 

@@ -5,9 +5,9 @@ from itertools import product
 import jsonschema
 import pytest
 
-from emporium._roles.editions import find_edition
-from emporium._roles.frontend.api.openapi import document
-from emporium._roles.frontend.monitor.audit import ItemAudit
+from emporium.editions import find_edition
+from emporium.roles.frontend.api.openapi import document
+from emporium.roles.frontend.monitor.audit import ItemAudit
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import cancel, cart, confirm

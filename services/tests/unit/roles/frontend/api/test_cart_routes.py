@@ -5,15 +5,15 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.catalog_requests import AskLedgerLength, ItemList, Sale
-from emporium._core.contracts.messages.failures import LevelTooLow, Unavailable
-from emporium._core.http.overload.request_queue import RequestPermits
-from emporium._core.http.web.access import Scope
-from emporium._roles.frontend.api.routes.order_access import Viewer
-from emporium._roles.frontend.monitor.sales_meter import SalesMeter
-from emporium._roles.frontend.routing import order_reader
-from emporium._roles.frontend.routing.purchasing import Writer
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.catalog_requests import AskLedgerLength, ItemList, Sale
+from emporium.core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.http.web.access import Scope
+from emporium.roles.frontend.api.routes.order_access import Viewer
+from emporium.roles.frontend.monitor.sales_meter import SalesMeter
+from emporium.roles.frontend.routing import order_reader
+from emporium.roles.frontend.routing.purchasing import Writer
 from tests.support.in_memory.cart_frontend import CART, CART_KEY, CannedStore, cart_frontend
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 
@@ -192,7 +192,7 @@ def test_without_a_catalog_majority_reading_a_cart_gets_503_and_reading_a_purcha
     monkeypatch,
 ):
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
-    monkeypatch.setattr("emporium._roles.frontend.routing.reading.MOST_TRIES", 3)
+    monkeypatch.setattr("emporium.roles.frontend.routing.reading.MOST_TRIES", 3)
     frontend = cart_frontend()
     frontend.store.sales.append(replace(SALE, number=2))
     frontend.store.responses[shop.ListOrders] = Unavailable("no majority")
@@ -206,8 +206,8 @@ def test_without_a_catalog_majority_reading_a_cart_gets_503_and_reading_a_purcha
 @pytest.mark.parametrize(
     "broken",
     [
-        "emporium._roles.frontend.monitor.sales_meter.SalesMeter._second",
-        "emporium._core.http.web.request_log.add",
+        "emporium.roles.frontend.monitor.sales_meter.SalesMeter._second",
+        "emporium.core.http.web.request_log.add",
     ],
 )
 def test_a_telemetry_error_is_logged_and_the_order_still_succeeds(broken, monkeypatch, caplog):

@@ -1,8 +1,8 @@
 """Resetting cluster time through a frontend."""
 
-from emporium._core.contracts.messages.clock import ClockReport, ClocksDiffer
-from emporium._core.ops.clock import SYSTEM
-from emporium._roles.frontend.routing.sale_clock import MAX_AGE_MS
+from emporium.core.contracts.messages.clock import ClockReport, ClocksDiffer
+from emporium.core.ops.clock import SYSTEM
+from emporium.roles.frontend.routing.sale_clock import MAX_AGE_MS
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.upgrading_frontend import finalized_frontend
 

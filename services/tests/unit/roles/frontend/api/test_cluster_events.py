@@ -7,10 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._core.contracts.messages.frontend_reports import FrontendReport
-from emporium._core.http.web.feeds import Feed, Follows
-from emporium._core.ops.clock import SYSTEM
-from emporium._roles.frontend.monitor.peers import Peers
+from emporium.core.contracts.messages.frontend_reports import FrontendReport
+from emporium.core.http.web.feeds import Feed, Follows
+from emporium.core.ops.clock import SYSTEM
+from emporium.roles.frontend.monitor.peers import Peers
 from tests.support.in_memory.frontend import Frontend
 from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
 

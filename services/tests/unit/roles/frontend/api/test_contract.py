@@ -17,17 +17,17 @@ import pytest
 from flask import Response
 from flask.testing import FlaskClient
 
-from emporium._core.contracts.messages.catalog_requests import TakeConflict
-from emporium._core.contracts.messages.clock import ClockReport, ClocksDiffer
-from emporium._core.contracts.messages.missing_orders import AbandonedSources
-from emporium._core.contracts.messages.order_requests import OrderMissing
-from emporium._core.contracts.messages.shop_requests import CursorInvalid, Rejection
-from emporium._core.contracts.rules.text import is_text
-from emporium._core.ops import errors
-from emporium._core.ops.errors import Overloaded
-from emporium._core.replication.messages import LevelChecked
-from emporium._roles.editions import OURS, find_edition
-from emporium._roles.frontend.api.openapi import document as openapi
+from emporium.core.contracts.messages.catalog_requests import TakeConflict
+from emporium.core.contracts.messages.clock import ClockReport, ClocksDiffer
+from emporium.core.contracts.messages.missing_orders import AbandonedSources
+from emporium.core.contracts.messages.order_requests import OrderMissing
+from emporium.core.contracts.messages.shop_requests import CursorInvalid, Rejection
+from emporium.core.contracts.rules.text import is_text
+from emporium.core.ops import errors
+from emporium.core.ops.errors import Overloaded
+from emporium.core.replication.messages import LevelChecked
+from emporium.editions import OURS, find_edition
+from emporium.roles.frontend.api.openapi import document as openapi
 from tests.support import contract
 from tests.support.in_memory.cart_frontend import CART, cart_frontend
 from tests.support.in_memory.frontend import OPERATOR, Frontend, make_frontend

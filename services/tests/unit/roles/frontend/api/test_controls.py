@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from emporium._core.contracts.messages.fault_requests import (
+from emporium.core.contracts.messages.fault_requests import (
     ChangeFaults,
     FaultsInForce,
     StreamFault,
 )
-from emporium._core.replication.messages import ChooseLeader, LeaderChosen
-from emporium._roles.frontend.monitor.controls import kubectl
+from emporium.core.replication.messages import ChooseLeader, LeaderChosen
+from emporium.roles.frontend.monitor.controls import kubectl
 from tests.support.in_memory.frontend import OPERATOR, Frontend, make_frontend
 from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium._roles.catalog.items import current_sales
+from emporium.roles.catalog.items import current_sales
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import cart

@@ -10,8 +10,8 @@ import pytest
 from flask.testing import FlaskClient
 from openapi_spec_validator import validate
 
-from emporium._roles.editions import find_edition
-from emporium._roles.frontend.api.openapi import document
+from emporium.editions import find_edition
+from emporium.roles.frontend.api.openapi import document
 from tests.support.in_memory.frontend import OPERATOR, Frontend, make_frontend
 
 KEY = "k" * 16

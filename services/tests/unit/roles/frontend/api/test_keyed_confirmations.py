@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.order_requests import OrderMissing
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.order_requests import OrderMissing
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import WiredShop, cart

@@ -7,14 +7,14 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium._core.contracts.messages.failures import Unavailable
-from emporium._core.contracts.messages.order_requests import Purchase
-from emporium._core.http.overload.request_queue import Line
-from emporium._core.http.web import access
-from emporium._core.http.web.loop_routes import LOOP_ROUTES
-from emporium._roles.frontend.app import create_app
-from emporium._roles.frontend.wsgi import LOOP_PERMITS
 from emporium.compat.plain_purchases import PlainPurchases
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.http.overload.request_queue import Line
+from emporium.core.http.web import access
+from emporium.core.http.web.loop_routes import LOOP_ROUTES
+from emporium.roles.frontend.app import create_app
+from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory import frontend as frontends
 from tests.support.in_memory.cart_frontend import cart_frontend
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
@@ -205,7 +205,7 @@ def test_an_event_stream_frees_its_viewer_slot_when_the_client_disconnects(serve
 
 def test_a_head_request_for_events_returns_200_without_long_polling(serve, monkeypatch):
     """Flask serves HEAD, so a few long polls would take all threads."""
-    monkeypatch.setattr("emporium._roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
+    monkeypatch.setattr("emporium.roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
     server = serve(Bench(None).frontend)
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
 

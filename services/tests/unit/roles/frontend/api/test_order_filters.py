@@ -7,9 +7,9 @@ from urllib.parse import urlencode
 
 import pytest
 
-from emporium._core.contracts.messages.shop_requests import ORDER_STATES
-from emporium._core.ledger import item_creations, order_scan
-from emporium._roles.order import state_reads
+from emporium.core.contracts.messages.shop_requests import ORDER_STATES
+from emporium.core.ledger import item_creations, order_scan
+from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_frontend import WiredFrontend

@@ -5,9 +5,9 @@ import logging
 import jsonschema
 import pytest
 
-from emporium._core.contracts.messages import shop_requests as shop
-from emporium._core.contracts.messages.failures import OutcomeUnknown
-from emporium._core.contracts.messages.order_requests import OrderRecorded, Purchase
+from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.failures import OutcomeUnknown
+from emporium.core.contracts.messages.order_requests import OrderRecorded, Purchase
 from tests.support.in_memory.cart_frontend import CART, CART_KEY, cart_frontend
 from tests.support.in_memory.frontend import OPERATOR
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium._core.http.server.batch_bodies import DEFAULT_BODY_BYTES
-from emporium._core.replication.feature_levels import levels
+from emporium.core.http.server.batch_bodies import DEFAULT_BODY_BYTES
+from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium._core.contracts.messages.failures import LevelTooLow
-from emporium._core.ops.random_ids import new_request_id
-from emporium._core.ops.telemetry.audit_log import AuditLog
-from emporium._core.replication.feature_levels.levels import required_by
+from emporium.core.contracts.messages.failures import LevelTooLow
+from emporium.core.ops.random_ids import new_request_id
+from emporium.core.ops.telemetry.audit_log import AuditLog
+from emporium.core.replication.feature_levels.levels import required_by
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import edit

@@ -3,11 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium._core.contracts.messages.catalog_requests import ItemView, QueryTopic
-from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.messages.reports import ReadSales
-from emporium._core.contracts.rules.extended import with_item_values
-from emporium._roles.catalog.items.inventory import details_of
+from emporium.core.contracts.messages.catalog_requests import ItemView, QueryTopic
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.reports import ReadSales
+from emporium.core.contracts.rules.extended import with_item_values
+from emporium.roles.catalog.items.inventory import details_of
 from tests.support.in_memory.cart_frontend import cart_frontend
 from tests.support.in_memory.frontend import OPERATOR
 

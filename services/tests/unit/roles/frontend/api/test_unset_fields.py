@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium._core.replication.feature_levels import levels
-from emporium._roles.editions import OURS, find_edition
-from emporium._roles.frontend.api.openapi.document import document
+from emporium.core.replication.feature_levels import levels
+from emporium.editions import OURS, find_edition
+from emporium.roles.frontend.api.openapi.document import document
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 

@@ -1,15 +1,15 @@
 """Reading and raising the feature level through a frontend."""
 
-from emporium._core.contracts.messages.level_preparation import (
+from emporium.admin.upgrade import _stage_of
+from emporium.client.responses import HttpAnswer
+from emporium.core.contracts.messages.level_preparation import (
     COMPLETE,
     CountProgress,
     PrepareCount,
 )
-from emporium._core.ops.errors import TimedOut, Unreachable
-from emporium._core.replication.feature_levels.levels import NEWEST
-from emporium._core.replication.messages import LevelChecked, RaiseLevel
-from emporium._tools.admin.upgrade import _stage_of
-from emporium.client.responses import HttpAnswer
+from emporium.core.ops.errors import TimedOut, Unreachable
+from emporium.core.replication.feature_levels.levels import NEWEST
+from emporium.core.replication.messages import LevelChecked, RaiseLevel
 from tests.support.fakes.fakes import heartbeat
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.upgrading_frontend import upgrading_frontend

@@ -1,1 +1,0 @@
-"""The subcommands, in modules named after a command or its subject. See `_cli/command_table.py`."""

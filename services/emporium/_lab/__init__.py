@@ -1,1 +1,0 @@
-"""The test and teaching harness. Only `emporium._cli` and `emporium.compat` import it."""

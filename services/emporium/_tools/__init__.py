@@ -1,1 +1,0 @@
-"""What operates a store from outside: its launcher, and the administrative jobs."""

@@ -1,1 +1,0 @@
-"""The implementation of `emporium.testing`, and its pytest plugin."""

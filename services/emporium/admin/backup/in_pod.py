@@ -1,0 +1,219 @@
+"""The program that `emporium pods` runs inside a replica's pod. Its source is passed to
+`python3 -c`, so the image does not need to include it.
+
+    copy     write the journals as a tar to standard output, even while the replica runs
+    backup   the same, without the quarantined journals that the live journal has caught up with
+    place    install a backup from standard input as a stopped replica's bootstrap state
+    newest   write the newest backup in the backup directory to standard output
+    read     the same for the backup with a given name
+    list     print the names and sizes of the backups
+    delete   delete the backup or quarantined journal with a given name
+    wait     keep the volume mounted until a signal arrives
+"""
+
+# mypy: disable-error-code="import-not-found"
+
+from __future__ import annotations
+
+import contextlib
+import io
+import os
+import shutil
+import signal
+import sqlite3
+import sys
+import tarfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import BinaryIO
+
+from emporium.admin.inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
+
+# Import only module paths that earlier releases also have, because the pod may run an older release
+# than the `emporium pods` command that sends this program.
+try:
+    from emporium.contracts.ledger import keys_of_rows
+    from emporium.ops.errors import DataFolderInUse, JournalError
+    from emporium.ops.files import JOURNAL
+    from emporium.storage.journal import HIGH_WATER_MARK
+    from emporium.storage.journal_failures import POISONED
+    from emporium.storage.restore import place_restore
+except ImportError as error:
+    sys.exit(
+        f"the pod's release is too old for this command ({error}); upgrade it first, or use"
+        " that release's `emporium pods`"
+    )
+
+ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
+SUFFIX = ".backup"
+_DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
+_PRIVATE = "private"  # `PRIVATE_FILE`, which older images lack
+_CONFLICT = "conflict"  # `CONFLICT`, which older images lack
+# The file with proofs of committed rows; older images lack its constant too.
+_PROOFS = "missing-rows"
+_NOTES = (POISONED, _CONFLICT, _DECIMALS, _PROOFS)
+COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", *_NOTES)
+"""The files to copy, in order. `mark` is the durability marker of a journal that is not migrated
+yet."""
+
+
+def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
+    """Write a tar with the journal of a data directory, followed by its quarantined journals.
+
+    Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, a
+    quarantined journal is also omitted once the live journal has caught up with it. Raises OSError
+    and sqlite3.Error.
+    """
+    live = (
+        Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
+    )
+    with tarfile.open(fileobj=out, mode="w|") as tar:
+        _add(tar, folder, "")
+        kept, superseded = quarantined(folder, _connect)
+        if superseded:
+            _add_note(tar, SUPERSEDED, " ".join(sorted(superseded)))
+        for old in kept:
+            if _has_overtaken(live, old):
+                continue
+            if old.group and _is_readable(old.directory):
+                _add(tar, old.directory, f"{old.directory.name}/")
+            else:
+                _add_note(tar, f"{old.directory.name}/{POISONED}", "empty or unreadable in its pod")
+
+
+def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
+    member, data = tarfile.TarInfo(name), f"{text}\n".encode()
+    member.size = len(data)
+    tar.addfile(member, io.BytesIO(data))
+
+
+def _is_readable(folder: Path) -> bool:
+    """Whether all files of the quarantined journal in `folder` can be read. This is checked first,
+    because a read error would abort the whole tar, which also carries the replica's current
+    journal."""
+    try:
+        for name in COPIED:
+            with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:
+                while file.read(1 << 20):
+                    pass
+    except OSError:
+        return False
+    return True
+
+
+def _has_overtaken(live: Outline, old: Outline) -> bool:
+    caught_up = live.group == old.group and live.last_index >= old.last_index
+    return live.rows > old.rows or (live.rows == old.rows > 0 and caught_up)
+
+
+def _add(tar: tarfile.TarFile, folder: Path, prefix: str) -> None:
+    """Add the files of one journal to the tar, even while its replica writes to them.
+
+    The durability marker is copied first. A marker copied after the journal could be newer than the
+    journal's copy, which would then seem to have lost transactions.
+
+    A read transaction stays open while the database file and then its write-ahead log (WAL) are
+    copied. It keeps SQLite from overwriting WAL pages that the copied database lacks, so the two
+    copies are consistent. Raises OSError and sqlite3.Error.
+    """
+    with contextlib.ExitStack() as stack:
+        for name in COPIED:
+            with contextlib.suppress(FileNotFoundError):
+                if name == JOURNAL and (folder / name).stat():
+                    stack.enter_context(_reader(folder / name))
+                # Keep the file open until all files are copied. Closing any descriptor of the
+                # journal drops the read transaction's POSIX lock, and a replica that stops would
+                # then delete the WAL.
+                file = stack.enter_context((folder / name).open("rb"))
+                tar.addfile(tar.gettarinfo(arcname=prefix + name, fileobj=file), file)
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    return sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
+
+
+@contextlib.contextmanager
+def _reader(path: Path) -> Iterator[None]:
+    with contextlib.closing(_connect(path)) as connection:
+        try:
+            connection.execute("BEGIN")
+            connection.execute("SELECT count(*) FROM sqlite_schema").fetchone()
+        except sqlite3.DatabaseError as error:
+            # Copy a corrupt journal anyway. If the copy failed, recovery would have to assume that
+            # the missing journal is intact, and would refuse to continue without it.
+            if error.sqlite_errorcode not in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
+                raise
+        yield
+
+
+def _backups(folder: Path) -> list[Path]:
+    """The backup files, oldest first. Raises FileNotFoundError if there is none."""
+    if found := sorted(folder.glob(f"*{SUFFIX}")):
+        return found
+    raise FileNotFoundError("no backup exists yet")
+
+
+def _named(name: str, paths: list[Path]) -> Path:
+    found = {path.name: path for path in paths}
+    if name not in found:
+        raise FileNotFoundError(f"{name!r} not found; the volume has {', '.join(found) or 'none'}")
+    return found[name]
+
+
+def _delete(folder: Path, name: str) -> None:
+    if name.endswith(SUFFIX):
+        _named(name, _backups(folder)).unlink()
+        return
+    path, live = _named(name, sorted(folder.glob("set-aside-*"))), outline(folder, _connect)
+    counted = [old for old in quarantined(folder, _connect)[0] if old.directory == path]
+    if not live.group or any(
+        old.group and ((path / _CONFLICT).exists() or not _has_overtaken(live, old))
+        for old in counted
+    ):
+        raise JournalError(
+            f"{name} may have orders that the replica lacks; wait until it has caught up, or check"
+            " with `emporium pods pull` and `emporium verify`"
+        )
+    shutil.rmtree(path)
+
+
+def main(arguments: list[str]) -> int:
+    """Run one of the commands. Returns 1 after an error, which is printed to standard
+    error."""
+    folder = Path(os.environ["EMPORIUM_DATA_DIR"])
+    try:
+        match arguments:
+            case ["copy" | "backup" as command]:
+                copy(folder, sys.stdout.buffer, overtaken=command == "copy")
+            case ["place"]:
+                lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
+                print(*place_restore([folder], lines, keys_of_rows))
+                # Remove the old store's recorded settings. The caller has checked that the new
+                # state matches the pods' settings, and the replica records those when it starts.
+                (folder / _DECIMALS).unlink(missing_ok=True)
+                (folder / _PRIVATE).unlink(missing_ok=True)
+            case ["newest" | "read", *names]:
+                found = _backups(folder)
+                with (_named(names[0], found) if names else found[-1]).open("rb") as file:
+                    shutil.copyfileobj(file, sys.stdout.buffer)
+            case ["list"]:
+                for path in _backups(folder):
+                    print(f"{path.name}  {path.stat().st_size:>15,} bytes")
+            case ["delete", name]:
+                _delete(folder, name)
+            case ["wait"]:
+                # The first process of a container receives only signals that it blocks or handles.
+                signal.pthread_sigmask(signal.SIG_BLOCK, ENDS)
+                signal.sigwait(ENDS)
+            case _:
+                usage = "copy | backup | place | newest | read NAME | list | delete NAME | wait"
+                print(f"usage: {usage}", file=sys.stderr)
+                return 2
+    except (OSError, sqlite3.Error, DataFolderInUse, JournalError) as error:
+        print(f"{type(error).__name__}: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

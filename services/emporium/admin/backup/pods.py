@@ -1,0 +1,553 @@
+"""Copies a store's data between its Kubernetes pods and a local directory, using `kubectl`.
+
+`pull` copies the journals into a directory that `verify`, `backup` and `group force-new` can read.
+`place` writes the result of `restore` or `force-new` to the volumes. Both run `in_pod.py` in a pod.
+
+No replica may run while volumes are written: the StatefulSets are scaled to zero, each volume is
+mounted by an idle pod (with the StatefulSet's own image and permissions), and the StatefulSets are
+scaled back when every volume is done. After an interruption the command can be run again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import statistics
+import subprocess
+import tarfile
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Any, Final, Protocol
+
+from emporium.admin.backup import in_pod
+from emporium.admin.inspect import quarantine
+from emporium.admin.inspect.survey import PULLED
+from emporium.admin.kubectl_messages import Messages
+from emporium.contracts.edition import COURSE
+from emporium.core.contracts.health.commands import FORCE_NEW
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.contracts.rules.price_decimals import (
+    DEFAULT_DECIMALS,
+    decimals_in,
+    decimals_record,
+)
+from emporium.core.migrations import backups
+from emporium.core.migrations.offline import read_any_journal
+from emporium.core.ops.errors import JournalError
+from emporium.core.ops.files import JOURNAL
+from emporium.core.ops.paths import exists
+from emporium.core.storage.backup import backup_lines
+from emporium.core.storage.data_folder import RESTORE, use_up
+from emporium.core.storage.decimals_file import stored_decimals
+from emporium.core.storage.restore import placed_lines
+from emporium.core.storage.row_table import Progress
+from emporium.local.errors import LocalError
+from emporium.local.folder import NOT_PULLED, StoreFolder, read_json, read_store, write_json
+from emporium.local.layout import GROUP_SIZES
+from emporium.local.private_format import fenced, is_private
+
+COMMAND_S: Final = 600.0
+"""How long a kubectl command may run without transferring any data."""
+SHOWN_S: Final = 1.0
+GONE_S: Final = 180.0
+POLL_S: Final = 0.5
+_DROPPED: Final = ("livenessProbe", "readinessProbe", "startupProbe", "lifecycle", "ports")
+_MADE_BY: Final = "emporium/made-by"
+
+
+class Source(Protocol):
+    """Where journals are pulled from. All methods raise LocalError."""
+
+    @property
+    def namespace(self) -> str:
+        """The namespace of the Helm release."""
+
+    @property
+    def store(self) -> str:
+        """The prefix of the release's StatefulSet names."""
+
+    def statefulset(self, role: str) -> dict[str, Any]:
+        """The StatefulSet of a group."""
+
+    def journal(self, pod: str, folder: Path) -> None:
+        """Copy the journal of a running pod into `folder`."""
+
+    def claim(self, pod: str) -> str:
+        """The volume claim of a replica; empty when it was deleted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pods:
+    """The pods of one release. `store` is the prefix of its StatefulSets' names."""
+
+    namespace: str
+    store: str
+    kubectl: str = "kubectl"
+    progress: Progress = lambda _: None
+    context: str = ""  # empty for the current context
+
+    def command(self, *words: str) -> list[str]:
+        """Build a kubectl command line with the arguments `words`, for this namespace and
+        context."""
+        context = [f"--context={self.context}"] if self.context else []
+        return [self.kubectl, "--namespace", self.namespace, *context, *words]
+
+    def statefulset(self, role: str) -> dict[str, Any]:
+        """The StatefulSet of a group. Raises LocalError."""
+        name = f"{self.store}-{role}"
+        found: dict[str, Any] = json.loads(self.run("get", "statefulset", name, "-o", "json"))
+        return found
+
+    def selector(self, *more: str) -> str:
+        """Build a label selector for the release's frontend, cache, catalog and order pods, and for
+        the pods of the components in `more`. Raises LocalError."""
+        labels = self.statefulset("frontend")["spec"]["selector"]["matchLabels"]
+        roles = ",".join(("frontend", "cache", "catalog", "order", *more))
+        return ",".join(
+            f"{key} in ({roles if key.endswith('/component') else value})"
+            for key, value in labels.items()
+        )
+
+    def journal(self, pod: str, folder: Path) -> None:
+        """Copy a pod's journal into `folder`. If its group is scaled to zero, a temporary pod reads
+        the volume. Raises LocalError."""
+        _, role, number = pod.rsplit("-", 2)
+        with tempfile.TemporaryFile() as copied, contextlib.ExitStack() as stack:
+            source, statefulset = pod, self.statefulset(role)
+            if statefulset["spec"].get("replicas") == 0 and self.claim(pod):
+                self.wait_until_gone([pod])
+                source = stack.enter_context(self._waiting(waiting_pod(statefulset, int(number))))
+            self._run_in(source, "copy", out=copied)
+            copied.seek(0)
+            self.progress(f"{pod}: unpacking the journal")
+            unpack(pod, copied, folder)
+
+    def claim(self, pod: str) -> str:
+        """The volume claim of a replica, as kubectl names it; empty when it was deleted. Raises
+        LocalError."""
+        return self.run("get", "pvc", f"data-{pod}", "--ignore-not-found", "-o", "name").strip()
+
+    def scale(self, role: str, replicas: int) -> None:
+        """Set the number of pods of a group. Raises LocalError."""
+        self.run("scale", "statefulset", f"{self.store}-{role}", f"--replicas={replicas}")
+
+    def wait_until_gone(self, names: list[str]) -> None:
+        """Wait until pods have ended. Raises LocalError after `GONE_S`."""
+        self.progress(f"waiting for {', '.join(names)} to terminate")
+        until = time.monotonic() + GONE_S
+        while left := self.run("get", "pod", *names, "--ignore-not-found", "-o", "name").split():
+            if time.monotonic() > until:
+                raise LocalError(f"pods did not terminate within {GONE_S:.0f} s: {', '.join(left)}")
+            time.sleep(POLL_S)
+
+    def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
+        """Write a new group's initial `state` into the volume of a stopped replica. Returns a
+        status message. Raises LocalError."""
+        state.seek(0)
+        with self._waiting(waiting_pod(statefulset, number)) as name:
+            done = self._run_in(name, "place", source=state)
+        # Drop the directory at the start of the output, because it is the same in every pod.
+        return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
+
+    def fetch(self, path: Path, name: str | None = None) -> None:
+        """Copy the named or the newest backup of the release's CronJob out of its volume. Raises
+        LocalError."""
+        with self._backup_volume() as pod, path.open("xb") as file:
+            self._run_in(pod, *(["newest"] if name is None else ["read", name]), out=file)
+
+    def backups(self) -> list[str]:
+        """List the name and size of each backup in the CronJob's volume, oldest first. Raises
+        LocalError."""
+        with self._backup_volume() as pod:
+            return self._run_in(pod, "list").splitlines()
+
+    def delete(self, name: str, replica: str) -> None:
+        """Delete a replica's quarantined journal or, without a replica, a backup. Raises
+        LocalError."""
+        running = contextlib.nullcontext(f"{self.store}-{replica}")
+        with running if replica else self._backup_volume() as pod:
+            self._run_in(pod, "delete", name)
+
+    def _backup_volume(self) -> contextlib.AbstractContextManager[str]:
+        name = f"{self.store}-backup"
+        cronjob = json.loads(self.run("get", "cronjob", name, "-o", "json"))
+        template = cronjob["spec"]["jobTemplate"]["spec"]["template"]
+        if not any("persistentVolumeClaim" in each for each in template["spec"]["volumes"]):
+            raise LocalError(f"{name} writes to a bucket", "use `aws s3 ls`, `cp` or `rm`")
+        return self._waiting(_waiting(template, f"{name}-volume"))
+
+    @contextlib.contextmanager
+    def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
+        """Run `pod` for the duration of the block, and yield its name. Raises LocalError."""
+        name = pod["metadata"]["name"]
+        self.progress(f"{name}: starting")
+        self.run("delete", "pod", name, "--ignore-not-found", "--wait")
+        self.run("create", "-f", "-", given=json.dumps(pod))
+        try:
+            self.run("wait", "--for=condition=Ready", f"pod/{name}", f"--timeout={GONE_S:.0f}s")
+            yield name
+        finally:
+            self.run("delete", "pod", name, "--ignore-not-found", "--wait")
+
+    def _run_in(
+        self,
+        pod: str,
+        *command: str,
+        source: IO[bytes] | None = None,
+        out: IO[bytes] | None = None,
+    ) -> str:
+        """Run a command of `in_pod` in a pod, with `source` as its input. Returns its output; empty
+        when it goes to `out`. Raises LocalError."""
+        words = ["exec", *(["-i"] if source else []), pod]
+        words += ["--", "python3", "-c", in_pod_source(), *command]
+        return self.run(*words, source=source, out=out, about=pod)
+
+    def run(
+        self,
+        *words: str,
+        given: str = "",
+        source: IO[bytes] | None = None,
+        out: IO[bytes] | None = None,
+        about: str = "",
+        timeout_s: float | None = None,
+    ) -> str:
+        """Run kubectl with the text `given` or the file `source` as its input. Returns its output,
+        or an empty string if the output goes to the file `out`. Raises LocalError."""
+        # A credential plugin may ask for a password. Piped input belongs to this command.
+        messages, interactive = Messages(), not given and os.isatty(0)
+        try:
+            with tempfile.TemporaryFile() as text:
+                text.write(given.encode())
+                text.seek(0)
+                with subprocess.Popen(
+                    self.command(*words),
+                    stdin=source or (None if interactive else text),
+                    stdout=out or subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                ) as process:
+                    output, stderr = wait_for_end(
+                        process,
+                        source or out,
+                        lambda size: self.progress(f"{about}: {size / 1e6:,.0f} MB"),
+                        messages,
+                        timeout_s,
+                    )
+        except FileNotFoundError:
+            raise LocalError(f"{self.kubectl} not found", "install it and add it to PATH") from None
+        except subprocess.TimeoutExpired as expired:
+            raise LocalError(
+                f"kubectl {words[0]} timed out after {expired.timeout:.0f} s without progress"
+            ) from None
+        if process.returncode:
+            call = " ".join(words[:3])
+            raise LocalError(f"kubectl {call}: {messages.reason(stderr) or 'no output'}")
+        return (output or b"").decode()
+
+
+def wait_for_end(
+    process: subprocess.Popen[bytes],
+    data: IO[bytes] | None,
+    show: Callable[[int], object],
+    messages: Messages | None = None,
+    timeout_s: float | None = None,
+) -> tuple[bytes, bytes]:
+    """Wait for a process to exit, and return its stdout and stderr. `show` gets the number of bytes
+    that it has read from, or written to, the file `data`. Raises subprocess.TimeoutExpired when no
+    data is transferred for `timeout_s`. That limit is `COMMAND_S` by default, and once `messages`
+    has shown what may be a login prompt."""
+    moved, since, limit_s = 0, time.monotonic(), timeout_s or COMMAND_S
+    try:
+        while True:
+            try:
+                return process.communicate(timeout=SHOWN_S)
+            except subprocess.TimeoutExpired as expired:
+                if messages:
+                    messages.show(expired.stderr or b"")
+                    limit_s = COMMAND_S if messages.shown else limit_s
+                # The child shares this file offset, so it shows the child's progress.
+                offset = os.lseek(data.fileno(), 0, os.SEEK_CUR) if data else 0
+                if offset != moved:
+                    moved, since = offset, time.monotonic()
+                    show(moved)
+                elif time.monotonic() > since + limit_s:
+                    expired.timeout = limit_s
+                    raise
+    except BaseException:
+        process.kill()
+        raise
+
+
+def in_pod_source() -> str:
+    """The source of `in_pod`, with `quarantine` inlined because the pod's image may lack it."""
+    program = Path(in_pod.__file__).read_text("utf-8")
+    before, after = re.split(rf"from {quarantine.__name__} import .*", program)
+    return before + Path(quarantine.__file__).read_text("utf-8") + after
+
+
+def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
+    """Extract the tar with a pod's journal into `folder`. Raises LocalError."""
+    try:
+        _unpack(stream, folder)
+    except (tarfile.TarError, OSError) as error:
+        raise LocalError(f"{pod}: cannot unpack the journal: {error}") from None
+
+
+def _unpack(stream: IO[bytes], folder: Path) -> None:
+    """Extract the known journal files. Raises OSError for any other member of the tar."""
+    folder.mkdir(parents=True)
+    with tarfile.open(fileobj=stream, mode="r|") as tar:
+        for member in tar:
+            content = tar.extractfile(member)
+            parent, slash, name = member.name.rpartition("/")
+            is_inside = not slash or quarantine.SET_ASIDE.fullmatch(parent)
+            if (
+                not is_inside
+                or name not in (*in_pod.COPIED, quarantine.SUPERSEDED)
+                or content is None
+            ):
+                raise OSError(f"unexpected file {member.name!r} in the archive")
+            (folder / parent).mkdir(exist_ok=True)
+            with (folder / member.name).open("xb") as file:
+                while chunk := content.read(1 << 20):
+                    file.write(chunk)
+
+
+def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:
+    """The manifest of an idle pod that mounts a replica's volume."""
+    name = f"{statefulset['metadata']['name']}-{number}"
+    pod = _waiting(statefulset["spec"]["template"], f"{name}-volume")
+    pod["spec"]["volumes"] = [
+        *(volume for volume in pod["spec"].get("volumes", []) if volume["name"] != "data"),
+        {"name": "data", "persistentVolumeClaim": {"claimName": f"data-{name}"}},
+    ]
+    return pod
+
+
+def _waiting(template: dict[str, Any], name: str) -> dict[str, Any]:
+    """The manifest of an idle pod with the permissions and volumes of `template`."""
+    spec: dict[str, Any] = json.loads(json.dumps(template["spec"]))
+    # The restore's init container would write to the volume, or wait for an unusable archive.
+    for field in ("affinity", "topologySpreadConstraints", "initContainers"):
+        spec.pop(field, None)
+    spec["automountServiceAccountToken"] = False
+    container = spec["containers"][0]  # drop the user's sidecars, which may write to the volume
+    spec["containers"] = [container]
+    for field in _DROPPED:
+        container.pop(field, None)
+    container["command"] = ["python3", "-c", in_pod_source(), "wait"]
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": name,
+            "labels": {_MADE_BY: "emporium-pods"},
+        },
+        "spec": {**spec, "restartPolicy": "Never"},
+    }
+
+
+def _setting(statefulset: dict[str, Any], name: str, default: str | None = None) -> str:
+    """Read the environment variable `EMPORIUM_<name>` from a StatefulSet's pod template. Raises
+    LocalError if it is absent and has no default."""
+    container = statefulset["spec"]["template"]["spec"]["containers"][0]
+    for variable in container.get("env", []):
+        if variable["name"] == f"EMPORIUM_{name}":
+            return str(variable.get("value", ""))
+    if default is not None:
+        return default
+    raise LocalError(
+        f"EMPORIUM_{name} is not set in StatefulSet {statefulset['metadata']['name']}",
+        "--store must be the prefix of the release's StatefulSet names",
+    )
+
+
+def _dialect(statefulset: dict[str, Any]) -> str:
+    """The dialect of a group's pods; empty for the default, which the chart does not set."""
+    return _setting(statefulset, "DIALECT", "")
+
+
+def _decimals(statefulset: dict[str, Any]) -> int:
+    return int(_setting(statefulset, "PRICE_DECIMALS", "") or DEFAULT_DECIMALS)
+
+
+# --- the commands ---
+
+
+def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
+    """Copy every journal that can be reached into a new directory. Yields a status message for
+    each. An unreachable replica whose volume still exists gets a `NOT_PULLED` file, so that
+    recovery does not treat its journal as lost. Raises LocalError."""
+    return (sentence for sentence, _ in pull_checked(pods, folder))
+
+
+def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]]:
+    """Like `pull`, but pairs each message with whether it reports an intact journal."""
+    if any((folder.root / "replicas").glob("*/*")) or exists(folder.store_file):
+        raise LocalError(
+            f"{folder.root} already contains data", "choose a new directory with --data"
+        )
+    store: dict[str, Any] = {PULLED: True}
+    for role in GROUPS:
+        statefulset = pods.statefulset(role)
+        store["edition"] = _setting(statefulset, "EDITION")
+        store[role] = len(_setting(statefulset, role.upper()).split(","))
+        store[f"{role}_mode"] = _setting(statefulset, "MODE")
+        if dialect := _dialect(statefulset):
+            store["dialect"] = dialect
+        configured = _decimals(statefulset)
+    folder.make()
+    if private := _setting(statefulset, "PRIVATE", ""):
+        write_json(folder.settings_file, fenced({"PRIVATE": private}))
+    store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
+    write_json(folder.store_file, store | decimals_record(configured))
+    recorded: list[int] = []
+    # Copy the order replicas first. The catalog's journals are then newer, and include every copied
+    # order.
+    for name in (
+        f"{role}-{number}" for role in ("order", "catalog") for number in range(store[role])
+    ):
+        target = folder.replica(name)
+        try:
+            pods.journal(f"{pods.store}-{name}", target)
+        except LocalError as error:
+            yield (
+                f"{name}: NOT pulled: {error}{_mark_unless_lost(pods, name, target, error)}",
+                False,
+            )
+            continue
+        report, _ = read_any_journal(target)
+        state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
+        extra = "".join(
+            f"; {'also pulled' if exists(each / JOURNAL) else 'nothing readable in'} {each.name}"
+            for each in sorted(target.glob("set-aside-*"))
+        )
+        intact = report.whole and bool(report.group)
+        yield f"{name}: {'; '.join(report.problems) or state}{extra}", intact
+        try:
+            if report.group and (decimals := stored_decimals(target)) is not None:
+                recorded.append(decimals)
+        except JournalError as error:
+            yield f"{name}: {error}", False
+    # Prefer the price decimals that the replicas have recorded. The StatefulSets may since have
+    # been given another value, which their new pods reject.
+    if recorded:
+        write_json(folder.store_file, store | decimals_record(statistics.mode(recorded)))
+
+
+def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:
+    """Write `NOT_PULLED` in place of a journal, unless its volume claim was deleted. Returns a
+    clause for the status message that says whether the journal counts as lost."""
+    try:
+        lost = not pods.claim(f"{pods.store}-{name}")
+    except LocalError:  # unknown: the volume may still exist
+        lost = False
+    if lost:
+        return "; its volume claim was deleted, so the journal counts as lost"
+    target.mkdir(parents=True, exist_ok=True)
+    (target / NOT_PULLED).write_text(f"{error}\n", "utf-8")
+    return "; the journal may still be intact in its volume"
+
+
+def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
+    """Write the new groups' initial (bootstrap) states, which `restore` or `force-new` has prepared
+    in `folder`, into the volumes. Yields a status message for each step. Stops the groups before
+    and starts them after. Raises LocalError, and then the groups stay stopped."""
+    parts = starting_states(folder)
+    sets = {role: pods.statefulset(role) for role in parts}
+    for role, states in parts.items():
+        have = len(_setting(sets[role], role.upper()).split(","))
+        if have != len(states):
+            raise LocalError(
+                f"the release has {have} {role} replicas, but {folder.root} has {len(states)}",
+                "install a release with the same number of replicas first",
+            )
+    decimals = decimals_in(read_store(folder) or {})
+    if any(_decimals(each) != decimals for each in sets.values()):
+        raise LocalError(
+            f"the prices in {folder.root} have {decimals} decimal places; install a release with"
+            f" priceDecimals={decimals} first"
+        )
+    _check_private(folder, sets.values())
+    lines = {role: _placed_lines(states[0].parent, role) for role, states in parts.items()}
+    dialect = (read_store(folder) or {}).get("dialect")
+    if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
+        yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
+    for role in parts:
+        pods.scale(role, 0)
+        yield f"{role}: stopped"
+    for role, states in parts.items():
+        pods.wait_until_gone([f"{pods.store}-{role}-{number}" for number in range(len(states))])
+        with tempfile.TemporaryFile() as state:
+            pods.progress(f"{role}: reading the bootstrap state")
+            state.writelines(line.encode() for line in lines[role])
+            for number in range(len(states)):
+                yield pods.place(sets[role], number, state)
+    for role, states in parts.items():
+        pods.scale(role, len(states))
+        _use_up(folder, role, len(states))
+        yield f"{role}: starting {len(states)} replicas"
+    for role, states in parts.items():
+        for number in range(len(states), GROUP_SIZES[-1]):
+            # The restore has succeeded, so a failure to give this hint is not an error.
+            with contextlib.suppress(LocalError):
+                if claim := pods.claim(f"{pods.store}-{role}-{number}"):
+                    yield (
+                        f"{claim} holds the old group's data: delete it before adding {role}"
+                        " replicas"
+                    )
+
+
+def _check_private(folder: StoreFolder, statefulsets: Iterable[dict[str, Any]]) -> None:
+    """Raise LocalError if the release would serve the data of a private store to everyone."""
+    settings = ({"PRIVATE": _setting(each, "PRIVATE", "")} for each in statefulsets)
+    if is_private(read_json(folder.settings_file) or {}) and not all(map(is_private, settings)):
+        raise LocalError(
+            f"the store in {folder.root} is private, but the release is not; set private=true"
+            f" first, or delete {folder.settings_file} to make the data public"
+        )
+
+
+def _placed_lines(directory: Path, role: str) -> Iterator[str]:
+    try:
+        old = backups.read_placed(directory, role)
+        return backup_lines(*old) if old else placed_lines(directory, role)
+    except (JournalError, OSError) as error:
+        raise LocalError(f"{directory.name}: {error}") from None
+
+
+def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
+    """Mark bootstrap states as used, because writing them to the volumes again would undo all later
+    changes. Raises LocalError."""
+    try:
+        for number in range(replicas):
+            use_up(folder.replica(f"{role}-{number}"))
+    except OSError as error:
+        raise LocalError(f"cannot mark the bootstrap state as used: {error}") from None
+
+
+def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
+    """The bootstrap state files in `folder`, by role and replica id. Raises LocalError if there are
+    none, or if only some replicas of a group have one."""
+    store = read_store(folder) or {}
+    found: dict[str, list[Path]] = {}
+    for role in GROUPS:
+        files = [folder.replica(f"{role}-{n}") / RESTORE for n in range(int(store.get(role, 0)))]
+        existing = [file for file in files if exists(file)]
+        if existing and len(existing) < len(files):
+            raise LocalError(
+                f"{folder.root} has a bootstrap state for only {len(existing)} of {len(files)}"
+                f" {role} replicas"
+            )
+        if existing:
+            found[role] = files
+    if not found:
+        raise LocalError(
+            f"{folder.root} contains no unused bootstrap state",
+            f"run {folder.command('restore FILE')} or {folder.command(f'{FORCE_NEW} ROLE')} first",
+        )
+    return found

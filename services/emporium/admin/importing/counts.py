@@ -1,0 +1,124 @@
+"""Prevents an import from duplicating items, and a stocktaking file from changing prices."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Final
+
+from emporium.admin.importing.converted_ids import ConvertedIds
+from emporium.admin.importing.ticket_rules import lost_rules
+from emporium.client.catalog import ReadItem
+from emporium.core.contracts.rules.text import in_a_line
+from emporium.core.ledger.item_export import RECORD_COLUMN, by_hash, parse_record
+from emporium.editions.item_files import invalid_rows
+from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile
+from emporium.editions.item_files.values.quantities import repeated_lines
+from emporium.local.errors import LocalError
+
+NO_ID_COLUMN: Final = "if a column has the store's ids, pass --column id=NAME"
+_RENAMED: Final = (
+    "the row was exported as {}, and an id cannot change to {}; restore the id, formatted as text;"
+    f" to add an item, also keep the original row, or empty the cell `{RECORD_COLUMN}`"
+)
+
+
+def reviewed(
+    file: ItemFile,
+    ids: Sequence[str],
+    stored: Mapping[str, ReadItem],
+    warnings: dict[str, list[int]],
+    *,
+    set_stock: bool,
+    skip_invalid: bool,
+) -> tuple[ItemFile, list[str]]:
+    """Remove the rows and values that must not be imported, and report them in `file.invalid` and
+    `warnings`. Returns the filtered file, and the item id of each remaining row. Raises
+    LocalError."""
+    split = repeated_lines(file)
+    unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
+    choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
+    is_count = set_stock and file.may_be_valuation
+    no_price = "a new item needs a selling price" if "id" in file.columns else NO_ID_COLUMN
+    items, sources, causes = {}, [], lost_rules(file, ids, stored)
+    for name, item, source in zip(ids, file.items, file.sources, strict=True):
+        line, given = source.line, list(source.given)
+        if name not in stored:
+            title = item.title if "title" in given and not is_count else ""
+            record = parse_record(file.exported[line].record or "") if file.exported else None
+            meant = unknown.converted.original(name, title)
+            if is_count or (set_stock and "id" not in file.columns):
+                meant = meant or unknown.namesake(item.title)
+            if record and (former := record.owner(unknown.by_hash)):
+                causes[line] = _RENAMED.format(former, name)
+            elif meant:
+                causes[line] = _duplicates(name, meant)
+            elif "price" not in given and ("capacity" not in given or item.on_sale):
+                causes[line] = unknown.cause(name, item.title, no_price)
+            elif file.may_be_valuation:
+                warnings[f"the new item is sold at its {column}"].append(line)
+        else:
+            if file.may_be_valuation and "price" in given and item.price != stored[name].price:
+                given.remove("price")
+                warnings[f"existing items keep their prices; {choice}"].append(line)
+            if set_stock and line in split and "stock" in given:
+                given.remove("stock")
+                cause = "has several rows, so its stock is kept; put the total in one row"
+                if "price" in given:
+                    warnings[f"the item {cause}"].append(line)
+                else:
+                    causes[line] = f"{name} {cause}"
+        if line not in causes:
+            items[name] = item
+            sources.append(source._replace(given=tuple(given)))
+    reject(file, causes, skip_invalid=skip_invalid)
+    return replace(file, items=tuple(items.values()), sources=sources), [*items]
+
+
+def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:
+    """Record rows as invalid. `causes` maps their line numbers to error messages. Raises LocalError
+    unless `skip_invalid` is set and valid rows remain."""
+    file.invalid |= {at: CellError(FileCell("", at, ""), cause) for at, cause in causes.items()}
+    valid = len(file.items) - len(causes)
+    if causes and not (skip_invalid and valid):
+        others = f", or pass --skip-invalid to import the other {valid:,}" if valid else ""
+        raise LocalError(
+            "\n".join(map(in_a_line, invalid_rows.messages(file.name, file.invalid))),
+            f"nothing was written; correct these rows{others}",
+        )
+
+
+class UnknownIds:
+    """Finds the item that a row with an unknown id may mean."""
+
+    def __init__(self, ids: Sequence[str], stored: Mapping[str, ReadItem]) -> None:
+        has_unknown = any(name not in stored for name in ids)
+        unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
+        self.converted = ConvertedIds(unlisted)
+        self._unlisted = unlisted
+        self._by_title = {each.title.casefold(): each.item for each in unlisted}
+
+    @cached_property
+    def by_hash(self) -> dict[str, str]:
+        """The ids that the file does not list, for `RowRecord.owner`. Only exports need them."""
+        return by_hash(each.item for each in self._unlisted)
+
+    def namesake(self, title: str) -> str:
+        """The id of an item with this title that the file does not list, or an empty string."""
+        return self._by_title.get(title.casefold(), "")
+
+    def cause(self, name: str, title: str, advice: str) -> str:
+        """Build the error message for a row with the unknown id `name`. The message suggests a
+        stored item that the row may mean, or gives `advice` if there is no such item."""
+        if meant := self.converted.original(name, "") or self.namesake(title):
+            return _duplicates(name, meant)
+        return f"the store has no item {name}; {advice}"
+
+
+def _duplicates(name: str, meant: str) -> str:
+    return (
+        f"the store has no item {name}; if the row means {meant}, give it that id, formatted as"
+        " text; otherwise, use `emporium add-item`"
+    )

@@ -1,0 +1,183 @@
+"""Adds the quantities of a file to the stock, exactly once.
+
+Each item is written under an idempotency key that derives from its id and the delivery's name, and
+the ledger keeps that key forever. A repeated run therefore adds only the missing items, on any
+machine. Items are not batched, because correcting one row would change the whole batch, and the
+store could no longer recognize it as a retry.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import shlex
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
+from http import HTTPStatus
+from math import inf
+from pathlib import Path
+
+from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
+from emporium.admin.importing.import_plan import ImportPlan, ItemWrite
+from emporium.admin.importing.store_items import StoreItems, has_capacity, judged, level_of
+from emporium.admin.items.responses import require_field
+from emporium.client._paths import path_to
+from emporium.client.http_client import Client, RejectedError
+from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
+from emporium.core.contracts.rules.limits import QUANTITY_LIMIT
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.local.errors import LocalError
+
+
+class Delivery:
+    """Imports a delivery, with the same interface as `ItemImport`. Without a `name`, the delivery
+    is identified by the file's name. The content cannot identify it, because staff may correct any
+    row and import the file again."""
+
+    def __init__(
+        self, client: Client, file: ItemFile, name: str = "", *, skip_invalid: bool = False
+    ) -> None:
+        self._client, self._file, self._skip_invalid = client, file, skip_invalid
+        self._units: Counter[str] = Counter()
+        for each in file.items:
+            self._units[each.item] += each.stock
+        self.name, self._is_named = name or Path(file.name).stem, bool(name)
+        self.written: list[ItemWrite] = []
+        self.repeated: list[str] = []  # the items that an earlier run has added
+        self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
+        self.is_checked = True  # false if the store is too old to look up idempotency keys
+        self._conflicts: list[str] = []  # the items that it has added with another quantity
+        self._markers: list[str] = []
+        self._is_resumed = False
+
+    def plan(self) -> ImportPlan:
+        """Compare the file with the store and with earlier deliveries. Raises StoreError, and
+        LocalError if it is unclear whether the file repeats an earlier delivery."""
+        file, items = self._file, StoreItems(self._client)
+        stored = items.all()
+        if not any("stock" in source.given for source in file.sources):
+            raise LocalError(f"{file.name} has no quantities", "pass --column stock=NAME")
+        unknown, causes, writes = UnknownIds([*self._units], stored), {}, {}
+        plan = ImportPlan(not_in_file=len(stored.keys() - self._units))
+        for item, source in zip(file.items, file.sources, strict=True):
+            name, line = item.item, source.line
+            plan.lines[name] = line
+            before, units = stored.get(name), self._units[name]
+            if before is None:
+                advice = f"if it is new, run `emporium add-item {name} --stock 0 --price N` first"
+                advice = advice if "id" in file.columns else NO_ID_COLUMN
+                causes[line] = unknown.cause(name, item.title, advice)
+            elif has_capacity(before):
+                causes[line] = f"{name} has a capacity; see `emporium restock {name} {units}`"
+            elif units > (space := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
+                causes[line] = f"{name} can get at most {space:,} units, not {units:,}"
+            elif "stock" not in source.given:
+                plan.warnings["the row has no quantity"].append(line)
+            elif name in writes:
+                plan.warnings["the item has several rows, which are all added"].append(line)
+            elif units:
+                writes[name] = ItemWrite(name, {"stock": before.stock + units}, before)
+        reject(file, causes, skip_invalid=self._skip_invalid)
+        plan.writes = self._pending([*writes.values()]) if writes else []
+        if not self.is_checked:
+            plan.warnings["the store is too old to tell whether the delivery was added before"] = []
+        plan.changes = [each.request() for each in plan.writes]
+        plan.judge(
+            judged(stored, plan.changes, level_of(self._client), items.versions, items.supply)
+        )
+        return plan
+
+    def _pending(self, writes: list[ItemWrite]) -> list[ItemWrite]:
+        """Return the writes that no earlier run has applied, without changing anything."""
+        rows = sorted((each.item, self._units[each.item]) for each in writes)
+        self._markers = [_key(self.name, rows), _key(rows)]
+        own, first = map(self._position, self._markers)
+        self._reject_copy(own, first)
+        self._is_resumed, pending = own < inf, []
+        for done, write in enumerate(writes, 1):
+            if self._position(_key(self.name, write.item)) == inf:
+                pending.append(write)
+            else:
+                self._add(write)  # only a retry, whose response tells whether the quantity is equal
+            self.on_compared(done, len(writes))
+        self._reject_repetition(pending)
+        return pending
+
+    def _position(self, key: str) -> float:
+        """The ledger position of the write with this idempotency key, or infinity."""
+        found = self._client.get(path_to("/v1/item-writes/{}", key)) if self.is_checked else {}
+        self.is_checked &= found.get("status") != HTTPStatus.NOT_FOUND
+        if self.is_checked:
+            require_field(found, "position", "cannot look up earlier deliveries")
+        return found.get("position") or inf
+
+    def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
+        """Restock the planned items. The checks of `plan` are repeated, because another run may
+        have begun since. Raises StoreError and LocalError."""
+        if plan.writes:
+            nothing = [
+                {"item": min([*self.repeated, *(x.item for x in plan.writes)]), "restock": 0}
+            ]
+            marks = (self._client.change_items(nothing, key) for key in self._markers)
+            self._reject_copy(*(each[0].commit_index for each in marks))
+        for write in plan.writes:
+            self._add(write)
+            progress(len(self.written), len(plan.writes))
+        self._reject_repetition(self.written)
+
+    def _reject_copy(self, own: float, first: float) -> None:
+        """Stop if the same quantities were first delivered under another name.
+
+        A delivery begins with two markers, which are restocks of 0 units. The key of its `own`
+        marker derives from its name and rows, and that of the `first` from the rows alone. So the
+        latter is the earlier write only if another delivery has made it.
+        """
+        if first < own and not self._is_named:
+            raise LocalError(
+                "a delivery with another name had the same items and quantities; nothing was added",
+                "to complete that delivery, repeat its command; if the same goods have arrived"
+                " again, pass a new --delivery NAME",
+            )
+
+    def _reject_repetition(self, others: list[ItemWrite]) -> None:
+        """Stop unless the repeated items merely precede the `others` of the same delivery."""
+        continues = others and (self._is_named or self._is_resumed)
+        if self._conflicts or (self.repeated and not continues):
+            lines = [f"delivery {self.name!r} has already added some of these items"]
+            for kind, items in (("the same", self.repeated), ("another", self._conflicts)):
+                if items:
+                    lines.append(f"with {kind} quantity: {', '.join(items)}")
+            if self.written:
+                advice = "the other items were added; check the stock of those above"
+            else:
+                advice = (
+                    "nothing was added; for a new delivery, pass a new --delivery NAME; to complete"
+                    f" that one, pass --delivery {shlex.quote(self.name)}, and correct a quantity"
+                    " with `emporium restock` instead of its row"
+                )
+            raise LocalError("\n  ".join(lines), advice)
+
+    def _add(self, write: ItemWrite) -> None:
+        """Restock one item, unless an earlier run has done so, and record the outcome."""
+        try:
+            [result] = self._client.change_items([write.request()], _key(self.name, write.item))
+        except RejectedError as error:
+            if error.status != HTTPStatus.UNPROCESSABLE_ENTITY:
+                raise
+            self._conflicts.append(write.item)
+            return
+        # The write is new if its commit index lies between the index at planning time and the
+        # current index. A repeated write returns its original index, which normally is at most the
+        # index at planning time. A restore starts a new log, so the original index may then exceed
+        # the current index instead.
+        index, planned = result.commit_index, write.before.commit_index if write.before else 0
+        if planned < index <= self._client.lookup(write.item).commit_index:
+            before = replace(result, stock=result.stock - self._units[write.item])
+            self.written.append(ItemWrite(write.item, {"stock": result.stock}, before))
+        else:
+            self.repeated.append(write.item)
+
+
+def _key(*parts: object) -> str:
+    return f"delivery-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:32]}"

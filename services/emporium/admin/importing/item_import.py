@@ -1,0 +1,150 @@
+"""Writes an item file to a running store in atomic batches.
+
+The writes are derived from the store's current items, so an interrupted import needs no saved
+state: the next run finds only the remaining differences.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from http import HTTPStatus
+from itertools import chain
+from typing import Any, Final
+
+from emporium.admin.importing.import_plan import ImportPlan, ItemWrite, plan_import
+from emporium.admin.importing.store_items import StoreItems, level_of
+from emporium.admin.importing.write_order import Step, steps_of
+from emporium.client.http_client import Client, ReadItem, RejectedError
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.local.errors import LocalError
+
+MAX_BATCH_ITEMS: Final = 500
+"""Limits how long purchases wait, because a replica applies a batch without interruption."""
+MAX_BATCH_BYTES: Final = 64_000
+MAX_CONFLICTS: Final = 10
+_CONFLICTS: Final = ("item_exists", "out_of_stock", "item_changed")
+
+
+class ItemImport:
+    """One import of an item file. `written` lists the acknowledged writes, even after an error.
+    `on_compared` is a progress callback, which is called while the items that were edited in an
+    exported file are read from the store."""
+
+    def __init__(
+        self,
+        client: Client,
+        file: ItemFile,
+        *,
+        set_stock: bool = False,
+        deduct: bool = False,
+        skip_invalid: bool = False,
+    ) -> None:
+        self._client = client
+        self._plan = partial(
+            plan_import, file, set_stock=set_stock, deduct=deduct, skip_invalid=skip_invalid
+        )
+        self._batch_items = MAX_BATCH_ITEMS
+        self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
+        self.written: list[ItemWrite] = []
+
+    def plan(self) -> ImportPlan:
+        """Compare the file with the store. Raises StoreError and LocalError."""
+        return self._compared()[0]
+
+    def _compared(self) -> tuple[ImportPlan, dict[str, ReadItem]]:
+        items = StoreItems(self._client)
+        items.on_read, stored, level = self.on_compared, items.all(), level_of(self._client)
+        plan = self._plan(stored, versions=items.versions, supply=items.supply, level=level)
+        steps_of(plan.writes, plan.rooms)  # validates the batches, so that a dry run fails too
+        return plan, stored
+
+    def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
+        """Plan the `pending` writes again after a conflict with another client.
+
+        A fresh comparison is used only for the rows of an export, which record their original
+        values. For other rows, it would silently undo the sales and edits since the first
+        comparison, so they keep their planned writes. An item that was created in the meantime must
+        equal its row, because no change of it was previewed.
+        """
+        (plan, stored), writes = self._compared(), []
+        fresh = {each.item: each for each in plan.writes}
+        for write in pending:
+            now = stored.get(write.item)
+            if now and not write.before:
+                if write.item in fresh:
+                    cause = f"{write.item} was created with other values during the import"
+                    raise LocalError(cause, "run the command again to see the remaining changes")
+            elif write.item in plan.revisions:
+                writes += [fresh[write.item]] if write.item in fresh else []
+            elif now and now.stock + write.request().get("restock", 0) < 0:
+                writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))
+            else:
+                writes.append(write)
+        return replace(plan, writes=writes)
+
+    def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
+        """Write the plan, reporting the items done and their total. Raises StoreError and
+        LocalError."""
+        pending, conflicts = steps_of(plan.writes, plan.rooms), 0
+        while pending:
+            steps = _first_batch(pending, self._batch_items)
+            batch = list(chain(*steps))
+            try:
+                self._send(batch, plan.revisions)
+            except RejectedError as error:
+                if error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(steps) > 1:
+                    self._batch_items = len(batch) // 2
+                elif error.reason in _CONFLICTS and conflicts < MAX_CONFLICTS:
+                    conflicts += 1  # another client wrote an item or bought the last units
+                    plan = self._replanned(chain(*pending))
+                    pending = steps_of(plan.writes, plan.rooms)
+                else:
+                    raise
+                continue
+            self.written += batch
+            pending, conflicts = pending[len(steps) :], 0
+            progress(len(self.written), len(self.written) + sum(map(len, pending)))
+
+    def _send(self, batch: Sequence[ItemWrite], revisions: Mapping[str, str]) -> None:
+        requests = [each.request() for each in batch]
+        for request in requests:
+            if revision := revisions.get(request["item"]):
+                request["if_revision"] = revision
+        send = self._client.change_items if batch[0].before else self._client.create_items
+        corrections = _corrections(batch, send(requests))
+        if unguarded := [each for each in corrections if not revisions.get(each["item"])]:
+            self._client.change_items(unguarded)
+
+
+def _corrections(
+    batch: Sequence[ItemWrite], results: Sequence[ReadItem]
+) -> Iterator[dict[str, Any]]:
+    """Yield follow-up requests that remove any stock above the file's count. An import sends the
+    number of units to add instead of the new stock, so two concurrent imports can add the same
+    units twice."""
+    for write, result in zip(batch, results, strict=True):
+        if write.before and "stock" in write.values:
+            stock = max(0, write.values["stock"] + write.before.held - result.held)
+            if result.stock > stock:
+                yield ItemWrite(write.item, {"stock": stock}, result).request()
+
+
+def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:
+    """Select the steps (groups of writes that must be atomic) for the next request: always the
+    first, and as many more as fit. A request either creates or updates items, never both."""
+    size = count = 0
+    for index, step in enumerate(steps):
+        count += len(step)
+        for each in step:
+            size += len(json.dumps(each.request())) + len(", ")
+            # The ledger event and the response include the title and topic even if they are
+            # unchanged.
+            if each.before:
+                size += len((each.before.title + each.before.topic).encode())
+        is_other_kind = bool(step[0].before) != bool(steps[0][0].before)
+        if index and (size > MAX_BATCH_BYTES or count > max_items or is_other_kind):
+            return steps[:index]
+    return steps

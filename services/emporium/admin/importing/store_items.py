@@ -1,0 +1,205 @@
+"""Reads a running store's items with the figures of their orders, and previews changes of them.
+
+An item's *supply* is the total of all units that it has received. Restocks change it, but orders do
+not.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import fields, replace
+from functools import cached_property
+from http import HTTPStatus
+from itertools import takewhile
+from typing import Any, Final, NamedTuple
+
+from emporium.admin.items.responses import require_field
+from emporium.client._paths import path_to
+from emporium.client.catalog import ReadItem, item_from
+from emporium.client.http_client import Client, StoreError
+from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.preview.prediction import Fields, Item
+from emporium.core.contracts.preview.preview import affecting_users, preview
+from emporium.core.contracts.preview.records import Preview
+from emporium.core.contracts.rules.attributes import ItemAttributes
+from emporium.core.ledger.item_export import supply_of
+
+_PAGE_ITEMS: Final = 25  # the limit of /v1/sales
+_AUDIT_S: Final = 5.0
+_FIELDS: Final = tuple(
+    each.name for each in fields(ReadItem) if each.name not in {"cached", "commit_index"}
+)
+
+
+class Version(NamedTuple):
+    """An item's current state in the store, with its figures from /v1/sales."""
+
+    item: ReadItem
+    ordered: int  # held and confirmed units
+    revision: str = ""  # empty below feature level 6
+    occupied: int = 0  # 0 below feature level 7
+    taken: Mapping[str, int] | None = None
+
+    @property
+    def supply(self) -> int:
+        return supply_of(self.item.stock, self.ordered, deducted(self.item))
+
+
+Versions = Callable[[list[str]], Mapping[str, Version]]
+Supply = Callable[[ReadItem], int | None]
+"""Returns an item's supply, if known. Unlike `Versions`, it is cheap to call for every item."""
+
+
+class StoreItems:
+    """Reads from a store. `on_read` reports the progress of `versions`. Raises StoreError."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self.on_read: Callable[[int, int], None] = lambda _done, _total: None
+
+    def all(self) -> dict[str, ReadItem]:
+        return {each.item: each for each in self._client.items()}
+
+    def related(self, change: Fields) -> dict[str, ReadItem]:
+        """At least the items that a preview of this change needs. Its own item need not exist."""
+        items: dict[str, ReadItem] = {}
+
+        def look_up(wanted: Iterable[str]) -> None:
+            for name in {*wanted} - items.keys():
+                found = self._client.get(path_to("/v1/items/{}", name))
+                if found.get("status") != HTTPStatus.NOT_FOUND:
+                    require_field(found, "stock", f"cannot read item {name}")
+                    items[name] = item_from(found)
+                    look_up(items[name].uses or ())
+
+        look_up({change["item"], *(change.get("uses") or ())})
+        known = {name: Item(fields_in(each)) for name, each in items.items()}
+        if shared := affecting_users(known, [change]):
+            try:
+                items |= {each.item: each for each in self._users(sorted(shared))}
+            except StoreError:  # earlier releases cannot list the users of an item
+                return self.all()
+            look_up(used for each in [*items.values()] for used in each.uses or ())
+        return items
+
+    def _users(self, names: list[str]) -> Iterator[ReadItem]:
+        for page in self._pages("/v1/items", uses=",".join(names)):
+            require_field(page, "items", "cannot list the related items")
+            yield from map(item_from, page["items"])
+
+    def _pages(self, route: str, deadline_s: float | None = None, **query: object) -> Iterator[Any]:
+        page = self._client.get(path_to(route, **query), deadline_s)
+        yield page
+        while after := page.get("next"):
+            yield (page := self._client.get(path_to(route, **query, after=after), deadline_s))
+
+    def _audited(self) -> Iterator[dict[str, Any]]:
+        for page in self._pages("/v1/audit", _AUDIT_S, limit=1000):
+            yield from page.get("items", ())
+
+    @cached_property
+    def _supplied(self) -> dict[str, int]:
+        units: dict[str, int] = {}
+        with suppress(StoreError):
+            for each in self._audited():
+                units[each["item"]] = each["first"] + each["restocked"] + each.get("sold", 0)
+        return units
+
+    def supply(self, item: ReadItem) -> int | None:
+        """The item's supply as of the first call, or None if the store's audit has failed."""
+        units = self._supplied.get(item.item)
+        return None if units is None else units + deducted(item)
+
+    def versions(self, names: list[str]) -> dict[str, Version]:
+        found = {}
+        for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
+            item = item_from(entry["item"])
+            figures = entry["revision"], entry.get("occupied", 0), entry["taken"]
+            found[item.item] = Version(item, entry["sold"] + item.held, *figures)
+            self.on_read(len(found), len(names))
+        # Below feature level 6, the store reports no revisions, so read these items from its audit.
+        if missing := {*names} - found.keys():
+            stored = self.all()
+            for each in filter(lambda each: each["item"] in missing, self._audited()):
+                item = replace(stored[each["item"]], stock=each["stock"], held=each.get("held", 0))
+                found[item.item] = Version(item, each["bought"])
+        if len(found) < len(names):
+            raise StoreError("cannot count the items' orders: the store's audit is unavailable")
+        return found
+
+
+def judged(
+    stored: Mapping[str, ReadItem],
+    changes: Sequence[Fields],
+    level: int,
+    versions: Versions,
+    supply: Supply | None = None,
+) -> Preview:
+    """Preview the changes. Orders are counted only where they matter, so that a sale can be closed
+    while the order group is down. `supply` spares the calls of `versions` for most items."""
+    changed = {each["item"]: each for each in changes}
+
+    def having(*wanted: str) -> list[str]:
+        return [x for x, each in changed.items() if x in stored and each.keys() & wanted]
+
+    def with_used(names: set[str]) -> set[str]:
+        return names | {used for name in names & stored.keys() for used in stored[name].uses or ()}
+
+    names = with_used({*changed, *(used for each in changes for used in each.get("uses") or ())})
+    users = {name for name, each in stored.items() if each.uses and each.uses.keys() & names}
+    exact, counted = having("uses", "capacity"), having("title", "stock")
+    resized = {*having("capacity", "restock")}
+    counted += [
+        x for x in users if not has_capacity(stored[x]) and (stored[x].uses or {}).keys() & resized
+    ]
+    items = {x: Item(fields_in(stored[x])) for x in sorted(with_used(users) | names) if x in stored}
+    for name in counted:
+        if supply and (units := supply(stored[name])) is not None:
+            ordered = max(0, units - stored[name].stock - deducted(stored[name]))
+            items[name] = Item(items[name].fields, ordered)
+    for name, each in versions(exact if supply else [*{*exact, *counted}]).items():
+        items[name] = Item(fields_in(each.item), each.ordered, each.taken, each.occupied)
+    return preview(items, changes, int(1000 * time.time()), level)
+
+
+def fields_in(item: ReadItem) -> dict[str, Any]:
+    """The item's fields in the API's JSON form, without those that are null."""
+    return {name: value for name in _FIELDS if (value := getattr(item, name)) is not None}
+
+
+def level_of(client: Client) -> int:
+    """The store's feature level, or 0 if it is unknown. Raises StoreError."""
+    return client.get("/v1/cluster").get("feature_level") or 0
+
+
+def has_capacity(item: ReadItem | None) -> bool:
+    """Whether the item exists, and has a capacity instead of a stock."""
+    return item is not None and item.capacity is not None
+
+
+def as_file_items(stored: Mapping[str, ReadItem]) -> list[InitialItem]:
+    """The items in the form of a file's, with only the rules that identify rooms and tickets."""
+
+    def converted(x: ReadItem) -> InitialItem:
+        rules = ItemAttributes(capacity=x.capacity, uses=tuple((x.uses or {}).items()))
+        return InitialItem(x.item, x.stock, x.price, x.topic, x.title, x.on_sale, attributes=rules)
+
+    return [*map(converted, stored.values())]
+
+
+def deducted(item: ReadItem) -> int:
+    """The number of units that the store has deducted from the item's stock for earlier orders."""
+    return item.deducted_units or 0
+
+
+def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
+    """The entries of /v1/sales for these items. Raises StoreError."""
+    for start in range(0, len(names), _PAGE_ITEMS):
+        page = names[start : start + _PAGE_ITEMS]
+        report = client.get(path_to("/v1/sales", items=",".join(page)))
+        if report.get("status") == HTTPStatus.CONFLICT:  # `uses` needs feature level 5
+            return
+        require_field(report, "items", "cannot count the earlier orders")
+        yield from report["items"][: len(page)]

@@ -1,0 +1,265 @@
+"""Implements `emporium export`, which writes each replica's items or orders as CSV files."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections import defaultdict
+from collections.abc import Callable, Container, Iterable, Iterator
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path
+from typing import NamedTuple
+
+from emporium.admin.inspect.histories import (
+    History,
+    find_evidence,
+    includes,
+    most_complete,
+    replayable,
+)
+from emporium.admin.inspect.order_history import (
+    DETAILS,
+    TIME_COLUMNS,
+    OrderHistory,
+    detail_lines,
+)
+from emporium.admin.inspect.orders_files import sha256_of
+from emporium.admin.inspect.replay import ReplayedState, read_log, reading
+from emporium.admin.inspect.salvage import salvage
+from emporium.contracts.csv_table import Table
+from emporium.contracts.edition import SHOP, Edition
+from emporium.core.contracts.messages.reports import ItemFigures
+from emporium.core.contracts.rules.extended import in_use
+from emporium.core.contracts.rules.spreadsheet import is_converted
+from emporium.core.ledger.item_export import BOM, RECORD_COLUMN, page_text
+from emporium.core.ledger.tables import order_lines
+from emporium.core.ops.files import CONFLICT, sync_file
+from emporium.editions.design_names import number_of
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.items.inventory import details_of
+from emporium.roles.catalog.state_machine import CatalogState
+
+Progress = Callable[[str], None]
+TEXT_COLUMNS = ("title", "topic")
+SALE_COLUMNS = ("held", "on_sale", "limit_per_customer")
+DESIGNS_WITH_ITEM_FILES = ("002", "003", "004")
+
+
+class _Copy(NamedTuple):
+    replica: str
+    position: tuple[int, int]  # the epoch and index of the last entry
+    path: Path
+    sha256: str
+
+
+def table_of(
+    folder: StoreFolder,
+    name: str,
+    edition: Edition,
+    progress: Progress = lambda _: None,
+    *,
+    like: str = "",
+    decimals: int = 2,
+) -> tuple[str, Iterator[str]]:
+    """Replay a replica's journal, and return the relative path of its CSV file of items or orders,
+    and that file's text in chunks. `like` names the store's preset (`--like`), if any. Raises
+    LocalError, also while iterating."""
+    state = _state_of(folder, name)
+    if state.failure:
+        raise state.failure
+    return _tables_of(state, edition, progress, like, details=False, decimals=decimals)[0]
+
+
+def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
+    """Replay a replica's current and quarantined journals, and return the state with the most
+    committed orders."""
+    role, log = name.partition("-")[0], read_log(name, folder.replica(name))
+    evidence = [each for each in find_evidence(folder, [log])[0] if not includes(log, each)]
+    evidence.sort(key=lambda each: each.last_position, reverse=True)
+    histories = list(replayable(role, evidence))
+    if not histories or (log.contents and log.report.group):
+        histories.insert(0, History.of(log, salvage(role, log), all_entries=True))
+    return most_complete(histories).state
+
+
+def _tables_of(
+    state: ReplayedState,
+    edition: Edition,
+    progress: Progress,
+    like: str,
+    *,
+    details: bool,
+    decimals: int,
+) -> list[tuple[str, Iterator[str]]]:
+    """Return the relative path and text of each CSV file for one replica. The edition's table of
+    items or orders comes first. An order replica also gets order_details.csv, if it has a cart or a
+    cancellation, or if `details` is set."""
+    name = state.name
+    role, _, number = name.partition("/")[0].partition("-")
+    if isinstance(state.machine, CatalogState):
+        path = f"{role}{number}/{edition.items_table.file}"
+        return [(path, _items(state.machine, edition, like, decimals))]
+    with _reading(name, progress):
+        history = OrderHistory(state.sales, lambda text: progress(f"{name}: {text}"))
+    tables = [edition.orders_table, *([DETAILS] if details or history.has_details else [])]
+    return [
+        (f"{role}{number}/{each.file}", _orders(name, history, each, progress, decimals))
+        for each in tables
+    ]
+
+
+def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) -> Iterator[str]:
+    items = [details_of(item, 0) for item in catalog.inventory.all()]
+    table = edition.items_table
+    implied = all((item.title, item.topic) == (item.item, edition.name) for item in items)
+    if not (implied and number_of(like) in DESIGNS_WITH_ITEM_FILES):
+        added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
+        table = replace(table, columns=table.columns + added)
+    has_sale_columns = edition.name == SHOP or any(
+        item.held or item.limit_per_customer or not item.on_sale for item in items
+    )
+    if has_sale_columns:
+        table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
+    extended = tuple(each.name for each in in_use(items) if each.name not in table.columns)
+    table = replace(table, columns=table.columns + extended)
+    if "title" in table.columns and (has_sale_columns or table.file == "catalog.csv"):
+        # Record the exported values, so that an import can tell which cells were edited. Other item
+        # files omit this column, to keep the layout of a course design's database.
+        table = replace(table, columns=(*table.columns, RECORD_COLUMN))
+    if "title" in table.columns and any(is_converted(item.item) for item in items):
+        # A spreadsheet would convert some of these ids to numbers or dates. Add the column `id`,
+        # whose values are escaped to prevent that conversion. The importer prefers this column.
+        # Other programs still find the unescaped id in `name`.
+        table = replace(table, columns=(*table.columns, "id"))
+    rows = (ItemFigures(x, catalog.inventory[x.item].bought - x.held, {}, "") for x in items)
+    text = table.header + page_text(rows, decimals, header=False, columns=table.columns)
+    yield text if text.isascii() else BOM + text
+
+
+def _orders(
+    name: str, history: OrderHistory, table: Table, progress: Progress, decimals: int
+) -> Iterator[str]:
+    extended = history.attributes_in_use() if table is DETAILS else []
+    added = (*(each.name for each in extended), *TIME_COLUMNS) if table is DETAILS else ()
+    header = replace(table, columns=table.columns + added).header
+    yield BOM + header if table is DETAILS and not history.is_ascii else header
+    with _reading(name, progress):
+        if table is DETAILS:
+            yield from (
+                detail_lines(page, extended, decimals, times=history.times)
+                for page in history.pages()
+            )
+        else:
+            pages = history.confirmed_sales()
+            yield from (order_lines(table, page, decimals) for page in pages)
+
+
+def write_orders(path: Path, history: OrderHistory, numbers: Container[int], decimals: int) -> None:
+    """Write the details of these orders, with their idempotency keys. Raises LocalError."""
+    extended = history.attributes_in_use()
+    columns = (
+        *DETAILS.columns,
+        *(each.name for each in extended),
+        "idempotency_key",
+        *TIME_COLUMNS,
+    )
+    header = ("" if history.is_ascii else BOM) + replace(DETAILS, columns=columns).header
+    pages = ([each for each in page if each.number in numbers] for page in history.pages())
+    lines = (
+        detail_lines(page, extended, decimals, keys=True, times=history.times) for page in pages
+    )
+    write_file(path, chain([header], lines), private=True)
+
+
+def _export_keys(state: ReplayedState, path: Path, progress: Progress, decimals: int) -> str:
+    """Export all orders with their idempotency keys. This is for a replica whose history conflicts
+    with the store's. The store uses the same order numbers for other orders, so only the
+    idempotency keys identify this replica's orders."""
+    with _reading(state.name, progress):
+        numbers = range(1, state.sales.orders + 1)
+        write_orders(path, OrderHistory(state.sales, progress), numbers, decimals)
+    return f"{path}  sha256 {sha256_of(path)}"
+
+
+@contextlib.contextmanager
+def _reading(name: str, progress: Progress) -> Iterator[None]:
+    try:
+        with reading(name):
+            yield
+    finally:
+        progress("")
+
+
+def export(
+    folder: StoreFolder,
+    names: list[str],
+    edition: Edition,
+    target: Path,
+    progress: Progress,
+    *,
+    like: str = "",
+    decimals: int = 2,
+) -> Iterator[str]:
+    """Write the tables of these replicas into `target`, whether the store runs or not. Yields a
+    line for each file. After trying every replica, raises LocalError if any has failed."""
+    failures = []
+    copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
+    for name in names:
+        # If an earlier export wrote the order details, write them again to keep them current.
+        earlier = target / name.replace("-", "") / DETAILS.file
+        details = edition.name == SHOP or os.path.lexists(earlier)
+        progress(f"reading {name}")
+        try:
+            state = _state_of(folder, name)
+            for place, texts in _tables_of(
+                state, edition, progress, like, details=details, decimals=decimals
+            ):
+                write_file(target / place, texts)
+                position = (state.epoch, state.index)
+                copy = _Copy(name, position, target / place, sha256_of(target / place))
+                copies[copy.path.name].append(copy)
+                yield f"{copy.path}  sha256 {copy.sha256}"
+            if os.path.lexists(folder.replica(name) / CONFLICT):
+                yield _export_keys(state, earlier.with_name("order_keys.csv"), progress, decimals)
+            if state.name != name:
+                yield f"{name}: exported from {state.name}, which is more complete than its journal"
+            if state.failure:
+                failures.append(f"{state.failure}; its files end at entry {state.index}")
+        except LocalError as error:
+            failures.append(str(error))
+    for group in copies.values():
+        newest = max(group, key=lambda each: each.position)
+        if behind := [each.replica for each in group if each.sha256 != newest.sha256]:
+            yield f"{newest.path} is the most recent; do not use the file of {' or '.join(behind)}"
+    if failures:
+        summary = f"exported {len(names) - len(failures)} of {len(names)} replicas in full"
+        raise LocalError(
+            "\n  ".join([summary, *failures]),
+            f"files in {target} that are not listed above are unchanged",
+        )
+
+
+def write_file(path: Path, texts: Iterable[str], *, private: bool = False) -> None:
+    """Replace a file atomically. As with a plain write, it follows a symbolic link and keeps the
+    file's permissions. Raises LocalError."""
+    real = Path(os.path.realpath(path))
+    temporary = real.with_name(f".{real.name}.{os.getpid()}")
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        if real.exists() and not real.is_file():
+            raise LocalError(f"{path}: not a regular file")
+        try:
+            if private or path.name == DETAILS.file:  # the order details contain customer ids
+                temporary.touch(mode=0o600)
+            with temporary.open("w", encoding="utf-8") as file:
+                if real.exists():
+                    temporary.chmod(real.stat().st_mode)
+                file.writelines(texts)
+            sync_file(temporary)
+            temporary.replace(real)
+        finally:
+            temporary.unlink(missing_ok=True)
+    except OSError as error:
+        raise LocalError(f"{path}: {error.strerror}") from None

@@ -1,0 +1,66 @@
+"""Reads filtered lists of orders for the commands, with progress."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import islice
+from typing import Any
+
+from emporium.admin.items.item_users import listed, users_of
+from emporium.admin.items.responses import require_field
+from emporium.client._paths import path_to
+from emporium.client.http_client import Client
+
+Progress = Callable[[str], None]
+PAGE = 256
+
+
+def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
+    """Fetch one page of orders from `route`. Raises StoreError, also if the query is rejected."""
+    page = store.get(path_to(route, **query))
+    require_field(page, "orders", "cannot list the orders")
+    return page
+
+
+def scan(
+    store: Client,
+    query: Mapping[str, object],
+    progress: Progress = lambda _: None,
+    *,
+    newest_first: bool = False,
+) -> Iterator[dict[str, Any]]:
+    """Yield the orders that match `query`, fetching pages as needed. Empty parameters are omitted.
+    Raises StoreError."""
+    route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")
+    given = {name: value for name, value in query.items() if value}
+    while True:
+        page = read_page(store, route, **given)
+        yield from page["orders"]
+        if not (reached := page.get("next")):
+            return
+        given[cursor] = reached
+        left = reached - 1 if newest_first else page["watermark"] - reached
+        progress(f"Searching the orders: {left:,} left")
+
+
+def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
+    """For each of `items` whose stock other items use, return a warning that a search omits the
+    orders of those other items. Raises StoreError, also for an unknown item."""
+    known = [store.lookup(item).item for item in items]
+    users = users_of(known, store.items() if known else ())
+    return {
+        item: f"orders that only use {item} are not included; it is used by {listed(names)}"
+        for item in known
+        if (names := [name for name, used in users.items() if item in used])
+    }
+
+
+def newest_orders(
+    store: Client, count: int, filters: dict[str, str], progress: Progress
+) -> list[dict[str, Any]]:
+    """Fetch the `count` newest orders that match `filters`, newest first. Raises StoreError."""
+    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
+        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
+    query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
+    return list(islice(scan(store, query, progress, newest_first=True), count))

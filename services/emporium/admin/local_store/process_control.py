@@ -1,0 +1,87 @@
+"""Starts, restarts and stops the processes of a local store. Functions raise LocalError."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections.abc import Callable
+
+from emporium.admin.local_store.environment import check_settings
+from emporium.local import https, processes
+from emporium.local.errors import LocalError
+from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.processes import wait_gone
+from emporium.local.readiness import status_of, wait_until_serves
+
+SERVES_S = 60.0
+
+Report = Callable[[str], None]
+
+
+def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None:
+    """Start these processes, and wait until each of them serves."""
+    keys = {name: launcher.start(name) for name in names}
+    for name, key in keys.items():
+        wait_until_serves(launcher, name, SERVES_S, report)
+        report(f"{name} (pid {key.pid}) is ready")
+
+
+def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: Report) -> None:
+    """Restart the processes that are not serving. Then restart the others one at a time, each only
+    once its peers are ready."""
+    _check_can_start(launcher, names)
+    serving = [name for name in names if _serves(launcher, name)]
+    _restart(launcher, [name for name in names if name not in serving], report)
+    for name in serving:
+        _require_peers(launcher, name, report, warn)
+        _restart(launcher, [name], report)
+
+
+def _check_can_start(launcher: Launcher, names: list[str]) -> None:
+    """Raise LocalError for a file or setting that one of these processes would reject."""
+    https.check(launcher.plan, launcher.folder, {})
+    with launcher.folder.locked():
+        launcher.folder.make_scoped_tokens()
+    for endpoint in map(launcher.plan.endpoint, names):
+        check_settings(launcher.environment(endpoint), endpoint.role, {})
+
+
+def _serves(launcher: Launcher, name: str) -> bool:
+    status = status_of(launcher.plan.endpoint(name))
+    return status is not None and bool(status.get("serving", True))
+
+
+def _restart(launcher: Launcher, names: list[str], report: Report) -> None:
+    for name in names:
+        running = launcher.state(name) != "dead"
+        if running and wait_gone([launcher.kill(name, signal.SIGTERM)], GRACE_S):
+            launcher.kill(name)
+    start_and_wait(launcher, names, report)
+
+
+def _require_peers(launcher: Launcher, name: str, report: Report, warn: Report) -> None:
+    role = launcher.plan.endpoint(name).role
+    peers = [peer for peer in launcher.plan.of(role) if peer.name != name]
+    if not peers and role != "cache":
+        warn(f"{name} has no peer, so sales pause while it restarts")
+    for peer in peers:
+        if (state := launcher.state(peer.name)) != "up":
+            raise LocalError(
+                f"{name} was not restarted, because {peer.name} is {state}",
+                f"start or resume {peer.name} first",
+            )
+        wait_until_serves(launcher, peer.name, SERVES_S, report)
+
+
+def stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:
+    """Send SIGTERM to `emporium up`, and wait until the store has stopped."""
+    processes.signal_leader(supervisor, signal.SIGTERM)
+    deadline = time.monotonic() + GRACE_S + 2 * KILL_WAIT_S
+    while processes.runs(supervisor) and time.monotonic() < deadline:
+        time.sleep(processes.POLL_S)
+    if processes.runs(supervisor):
+        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
+    # A leftover run file means that `up` was killed before it had stopped all the store's
+    # processes, so stop them here.
+    if launcher.folder.run_file.exists():
+        launcher.stop()

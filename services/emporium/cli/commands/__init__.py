@@ -1,0 +1,1 @@
+"""The subcommands, in modules named after a command or its subject. See `cli/command_table.py`."""

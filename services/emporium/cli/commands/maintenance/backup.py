@@ -1,0 +1,39 @@
+"""`backup`: write a store's catalog and orders to a file."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+
+from emporium.admin import audit_files
+from emporium.admin.backup import store_backup
+from emporium.cli.selection.stored_data import data_of, description_of
+from emporium.cli.shared.console import Console
+from emporium.cli.shared.options import Commands, add_data
+from emporium.core.ops.terminal import plural
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    backup = commands.add_parser("backup", help="back up the catalog and orders to a file")
+    add_data(backup)
+    backup.add_argument("file", metavar="FILE", help="new file, or a backup to replace")
+    backup.set_defaults(run=backup_store)
+
+
+def backup_store(arguments: argparse.Namespace, console: Console) -> int:
+    """Write a backup, and print how many orders it has from the catalog and the order group."""
+    folder = data_of(arguments)
+    path = Path(arguments.file)
+    store_backup.check_target(path)
+    store = description_of(folder)
+    backup = store_backup.back_up(
+        folder, store, path, lambda text: console.line(text, "yellow"), console.progress
+    )
+    audit_files.record(folder, "backed_up", to=arguments.file)
+    console.line(
+        f"{path}: {plural(backup.orders('catalog'), 'sale')} (catalog up to entry"
+        f" {backup.catalog.index}), {plural(backup.orders('order'), 'order')} (order up to"
+        f" entry {backup.order.index})"
+    )
+    return 0

@@ -1,0 +1,65 @@
+"""`resume-sales`: accept the loss of orders, so that a store which lacks them sells again."""
+
+from __future__ import annotations
+
+import argparse
+
+from emporium.admin.upgrade import Frontends
+from emporium.cli.selection import advice
+from emporium.cli.selection.connection import frontends_of
+from emporium.cli.selection.options import ONE_URL, add_routes
+from emporium.cli.shared.confirmation import require_yes
+from emporium.cli.shared.console import Console
+from emporium.cli.shared.options import Commands
+from emporium.client import responses
+from emporium.core.contracts.messages.missing_orders import PROCEDURE, source_text
+from emporium.local.errors import LocalError
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "resume-sales",
+        help="sell without the orders that the store lacks",
+        description="Resume the sales of a store that has stopped because orders are missing. Their"
+        " stock and order numbers are used again. `emporium status` shows how to recover the"
+        " orders instead.",
+    )
+    parser.add_argument("--yes", action="store_true", help="do not ask (default: ask)")
+    add_routes(parser, "operator", url=ONE_URL)
+    parser.set_defaults(run=run)
+
+
+def run(arguments: argparse.Namespace, console: Console) -> int:
+    """Ask for confirmation, then tell the store to resume sales without the missing orders."""
+    frontends = frontends_of(arguments)
+    sources = _sources(frontends, "POST" if arguments.yes else "GET")
+    if sources and not arguments.yes:
+        warning = (
+            f"the store lacks orders or changes of {sources}; it would sell their stock again, and"
+            " expire the holds that were confirmed only there"
+        )
+        require_yes(console, "resume-sales", warning)
+        sources = _sources(frontends, "POST")
+    if sources:
+        console.line(f"The store accepts writes again, without the later changes of {sources}.")
+        console.line(
+            "Nothing was deleted. Reconcile those orders if they are real, and then move their"
+            f" history or journal away: {PROCEDURE}."
+        )
+    else:
+        text = "No missing orders stop this store, so nothing was changed. See `emporium status`."
+        console.line(advice.complete(text))
+    return 0
+
+
+def _sources(frontends: Frontends, method: str) -> str:
+    """Send the request, and return the names of the places that still have the missing orders. GET
+    only lists them, while POST also resumes sales."""
+    problems: list[str] = []
+    for name, response in frontends.responses_to(method, "/v1/cluster/resume-sales", problems):
+        if "sources" in response.body:
+            return " and ".join(map(source_text, response.body["sources"]))
+        hint = "check --url and --token-file; the store must run release 0.6.0 or later"
+        raise LocalError(f"{name}: {responses.describe(response)}", hint)
+    raise LocalError("; ".join(problems), "see `emporium status`; the command is safe to repeat")

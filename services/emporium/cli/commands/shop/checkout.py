@@ -1,0 +1,162 @@
+"""`buy`, `confirm` and `cancel`: place an order, confirm a hold, or cancel an order."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from decimal import Decimal
+from functools import partial
+from http import HTTPStatus
+
+from emporium.cli.selection.advice import complete
+from emporium.cli.selection.options import add_routes
+from emporium.cli.selection.store_client import (
+    idempotency_key,
+    nonempty_text,
+    operator_of,
+    status_hint,
+)
+from emporium.cli.shared.amounts import amount, decimals_of, minor_units
+from emporium.cli.shared.attribute_options import add_options, values_of
+from emporium.cli.shared.console import Console
+from emporium.cli.shared.options import Commands, add_json
+from emporium.cli.shared.shop_output import print_order
+from emporium.client.http_client import Line, Order, OrderOutcome, Refused, Unknown
+from emporium.client.responses import MALFORMED_STATUSES
+from emporium.core.contracts.rules.attributes import EXTENDED_CART_ATTRIBUTES
+from emporium.core.contracts.rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
+from emporium.core.contracts.rules.prices import format_price
+from emporium.core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
+from emporium.core.ops.config.arguments import whole_number
+from emporium.local.errors import LocalError
+
+
+def register(commands: Commands) -> None:
+    """Add the parsers."""
+    parser = commands.add_parser("buy", help="buy or hold one or more items in one order")
+    add_routes(parser, "sell")
+    parser.add_argument(
+        "lines",
+        type=_line,
+        nargs="+",
+        metavar="LINE",
+        help="ITEM[:QUANTITY][@PRICE], such as ticket:2; with @25.00, any other price is rejected",
+    )
+    parser.add_argument(
+        "--customer", type=nonempty_text, metavar="ID", help="customer ID (default: anonymous)"
+    )
+    parser.add_argument(
+        "--hold",
+        type=whole_number(1, MAX_HOLD_SECONDS),
+        metavar="SECONDS",
+        help="hold the items this long, awaiting `emporium confirm` (default: buy immediately)",
+    )
+    parser.add_argument(
+        "--key",
+        type=idempotency_key,
+        help="idempotency key, which makes it safe to repeat the command (default: a new key)",
+    )
+    add_options(parser, EXTENDED_CART_ATTRIBUTES)
+    add_json(parser)
+    parser.set_defaults(run=buy)
+    for name, summary in (
+        ("confirm", "confirm a held order"),
+        ("cancel", "cancel an order and return its stock"),
+    ):
+        parser = commands.add_parser(name, help=summary)
+        add_routes(parser, "sell")
+        parser.add_argument(
+            "number", type=whole_number(1, LAST_NUMBER), metavar="NUMBER", help="order number"
+        )
+        parser.add_argument(
+            "--key",
+            type=idempotency_key,
+            help="the order's idempotency key; it must match, and replaces a token unless the"
+            " store is private (default: none)",
+        )
+        if name == "cancel":
+            parser.add_argument(
+                "--if-state",
+                choices=("held", "confirmed"),
+                help="cancel the order only if it is in this state (default: either state)",
+            )
+        add_json(parser)
+        parser.set_defaults(run=settle)
+
+
+def _line(text: str) -> tuple[str, int, Decimal | None]:
+    rest, has_price, price = text.partition("@")
+    item, has_quantity, quantity = rest.partition(":")
+    if not ITEM_ID.fullmatch(item):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be ITEM[:QUANTITY][@PRICE], such as ticket:2"
+        )
+    units = whole_number(1, QUANTITY_LIMIT)(quantity) if has_quantity else 1
+    return item, units, amount(price) if has_price else None
+
+
+def buy(arguments: argparse.Namespace, console: Console) -> int:
+    """Place an order, and print it."""
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        lines = [Line(item, n, minor_units(price, decimals)) for item, n, price in arguments.lines]
+        try:
+            outcome = store.place_order(
+                *(lines, arguments.customer or "", arguments.hold, arguments.key or ""),
+                **values_of(arguments, EXTENDED_CART_ATTRIBUTES),
+            )
+        except KeyboardInterrupt:
+            Console(sys.stderr).line(
+                complete("The order may have been placed; see `emporium orders`.")
+            )
+            raise
+    retry = f"repeat the command with --key {outcome.request_id}, which cannot buy twice"
+    return _report(outcome, retry, console, decimals, arguments)
+
+
+def settle(arguments: argparse.Namespace, console: Console) -> int:
+    """Confirm or cancel an order, and print it."""
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
+        action = store.confirm if arguments.command == "confirm" else cancel
+        outcome = action(arguments.number, arguments.key or "")
+    if isinstance(outcome, Order) and (successor := outcome.replaced_by):
+        raise LocalError(
+            f"nothing was cancelled: order {outcome.number} was replaced by order {successor}",
+            f"see `emporium orders {successor}`",
+        )
+    retry = "it is safe to repeat the command"
+    return _report(outcome, retry, console, decimals, arguments)
+
+
+def _report(
+    outcome: OrderOutcome,
+    retry: str,
+    console: Console,
+    decimals: int,
+    arguments: argparse.Namespace,
+) -> int:
+    if isinstance(outcome, Unknown):
+        if outcome.status in MALFORMED_STATUSES:
+            key = f" with the key {outcome.request_id}" if outcome.request_id else ""
+            hint = f"an earlier attempt{key} may have taken effect; see `emporium orders`"
+            raise LocalError(f"the request is invalid: {outcome.reason}", hint)
+        hint = "; ".join(filter(None, (status_hint(outcome.status, arguments), retry)))
+        raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
+    if isinstance(outcome, Refused):
+        if outcome.price is not None:
+            # The price has changed. Reword the store's message, which gives it in minor units.
+            price = format_price(outcome.price, decimals)
+            rule = (
+                "an existing line keeps its price, and cannot grow after a price change;"
+                " buy more units in a separate order"
+            )
+            hint = rule if vars(arguments).get("replaces") else ""
+            raise LocalError(f"item {outcome.item}: the price is now {price}", hint)
+        if outcome.reason == "unauthorized":
+            raise LocalError(outcome.detail, status_hint(HTTPStatus.UNAUTHORIZED, arguments))
+        hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
+        raise LocalError(outcome.detail, hint)
+    print_order(console, outcome, as_json=arguments.json, decimals=decimals)
+    return 0

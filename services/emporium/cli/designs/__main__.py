@@ -1,0 +1,98 @@
+"""`python -m emporium.cli.designs`: runs the steps of the chosen designs, one after the other.
+
+The exit code is 0 if every step passed, 130 after an interrupt, and otherwise 1.
+"""
+
+from __future__ import annotations
+
+import argparse
+import sys
+import time
+import traceback
+from collections.abc import Sequence
+from pathlib import Path
+
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.designs.plan import DESIGNS, Design
+from emporium.cli.designs.report import HTML, MARKDOWN, DesignsReport
+from emporium.cli.designs.steps import Outcome, Step, clear
+from emporium.cli.shared.console import Console
+from emporium.editions.design_names import PRESETS, number_of
+from emporium.lab.report import writer
+from emporium.lab.report.matplotlib import require_matplotlib
+from emporium.lab.scenarios.runner import TRACE_FRAMES
+from emporium.local.errors import LocalError
+from emporium.local.interrupts import shielded, stop_signals_interrupt
+
+
+def run(designs: Sequence[Design], output: Path, console: Console) -> int:
+    """Run the designs' steps. The report is written before the first step and after each step, so
+    it never shows an earlier run. Returns the exit code. Raises OSError."""
+    report = DesignsReport(designs)
+    interrupted = False
+    try:
+        with stop_signals_interrupt():
+            with shielded():
+                report.write(output)
+            for design in designs:
+                clear(design.name, output)
+            _run_steps(report, output, console)
+    except KeyboardInterrupt:
+        interrupted = True
+    console.title("Interrupted" if interrupted else "Summary")
+    writer.show(console, *report.overview())
+    console.line(f"Report: {output / HTML} and {output / MARKDOWN}")
+    return 130 if interrupted else int(not report.passed)
+
+
+def _run_steps(report: DesignsReport, output: Path, console: Console) -> None:
+    for number, (design, step) in enumerate(report.steps, 1):
+        position = f"Step {number} of {len(report.steps)}"
+        console.title(f"{position}: {design.name}, {step.title.lower()}")
+        began = time.monotonic()
+        outcome = _attempt(step, design, output, console)
+        with shielded():
+            report.add(design, step, outcome)
+            report.write(output)
+        for check in outcome.checks:
+            if not check.passed:
+                console.line(f"FAILED: {check.name}: {check.detail}", "red")
+        word, style = ("passed", "green") if outcome.passed else ("FAILED", "red")
+        console.line(f"{position} {word} after {time.monotonic() - began:.0f} s", style)
+
+
+def _attempt(step: Step, design: Design, output: Path, console: Console) -> Outcome:
+    try:
+        return step.run(design.name, output, console)
+    except Exception:  # noqa: BLE001 (the other steps run after any error)
+        trace = traceback.format_exc(limit=-TRACE_FRAMES).strip()
+        return Outcome([Finding("the step ran to its end", passed=False, detail=trace)])
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Parse the command line, and run the chosen designs. Returns the exit code."""
+    by_number = {number_of(design.name): design for design in DESIGNS}
+    parser = argparse.ArgumentParser(
+        prog="make designs", description="Repeat the designs' tests and experiments."
+    )
+    parser.add_argument("--like", nargs="+", choices=PRESETS, help="designs to run (default: all)")
+    parser.add_argument(
+        "--output",
+        type=Path,
+        default="output/designs",
+        metavar="DIR",
+        help="directory for the report (default: %(default)s)",
+    )
+    arguments = parser.parse_args(argv)
+    numbers = dict.fromkeys(map(number_of, arguments.like or by_number))
+    chosen = [by_number[number] for number in numbers]
+    try:
+        require_matplotlib()
+        return run(chosen, arguments.output, Console())
+    except (LocalError, OSError) as error:
+        Console(sys.stderr).line(f"make designs: {error}", "red")
+        return 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

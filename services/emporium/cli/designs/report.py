@@ -1,0 +1,97 @@
+"""The report of `make designs`: the verdicts first, then each design's results."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from emporium.cli.designs.plan import Design
+from emporium.cli.designs.steps import Outcome, Step
+from emporium.cli.shared.design_layout import DesignLayout
+from emporium.core.ops.terminal import plural
+from emporium.lab.bench.systems_under_test import machine_line
+from emporium.lab.report import writer
+from emporium.lab.report.document import (
+    Block,
+    Bullets,
+    Checklist,
+    DataTable,
+    Document,
+    Paragraph,
+    Section,
+    Span,
+    Text,
+    verdict_line,
+)
+from emporium.lab.report.evaluation import MODE_NAMES
+
+MARKDOWN, HTML = "report.md", "report.html"
+TITLE: Final = "The designs' tests and experiments"
+
+
+class DesignsReport:
+    """The outcomes of one run. A step without an outcome has not finished, so it has not passed."""
+
+    def __init__(self, designs: Sequence[Design]) -> None:
+        self.steps = [(design, step) for design in designs for step in design.steps]
+        self._designs = designs
+        self._outcomes: dict[tuple[str, str], Outcome] = {}
+        self._started = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())
+
+    def add(self, design: Design, step: Step, outcome: Outcome) -> None:
+        """Record the outcome of a step."""
+        self._outcomes[design.name, step.title] = outcome
+
+    @property
+    def passed(self) -> bool:
+        """Whether every step has finished and passed."""
+        return self._passed_steps() == len(self.steps)
+
+    def _passed_steps(self) -> int:
+        return sum(outcome.passed for outcome in self._outcomes.values())
+
+    def overview(self) -> list[Block]:
+        """The verdict of each step, and of the run."""
+        rows: list[list[Text]] = [
+            [Span(design.name, link=design.name), step.title, self._verdict(design, step)]
+            for design, step in self.steps
+        ]
+        return [
+            DataTable(["Design", "Step", "Verdict"], rows),
+            verdict_line(f"{self._passed_steps()} of {len(self.steps)} steps", passed=self.passed),
+        ]
+
+    def write(self, output: Path) -> None:
+        """Write the report as Markdown and HTML. Raises OSError."""
+        setup = f"""Started {self._started} on one machine ({machine_line()}), which the clients
+            share with all services. Each step runs on fresh stores. For the measurements, each item
+            has enough stock to never sell out."""
+        blocks = [*self.overview(), Paragraph(setup), *map(self._design_section, self._designs)]
+        document = Document(TITLE, blocks)
+        writer.write_text(output / MARKDOWN, writer.markdown(document))
+        writer.write_text(output / HTML, writer.html(document))
+
+    def _verdict(self, design: Design, step: Step) -> Span:
+        outcome = self._outcomes.get((design.name, step.title))
+        if outcome is None:
+            return Span("not finished", color="soft")
+        return Span("passed", color="passed") if outcome.passed else Span("failed", color="failed")
+
+    def _design_section(self, design: Design) -> Section:
+        blocks: list[Block] = [Paragraph(_describe(DesignLayout.of(design.name)))]
+        for step in design.steps:
+            outcome = self._outcomes.get((design.name, step.title), Outcome([]))
+            title = (f"{step.title}: ", self._verdict(design, step))
+            blocks.append(Section(title, [Checklist(outcome.checks), *outcome.blocks]))
+        blocks.append(Section("Not run", [Bullets(design.not_run)]))
+        return Section(design.name, blocks, design.name)
+
+
+def _describe(layout: DesignLayout) -> str:
+    edition, counts = layout.edition, layout.counts
+    return f"""Edition {edition.name}, dialect {edition.defaults.dialect},
+        {plural(len(edition.items), "item")}, {MODE_NAMES[layout.cache_mode]},
+        {plural(counts["catalog"], "catalog replica")}, and
+        {plural(counts["order"], "order replica")} in mode {layout.modes["order"]}."""

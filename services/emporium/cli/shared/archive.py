@@ -1,0 +1,44 @@
+"""Connects `up`, `restore` and `verify` to a local store's archive."""
+
+from __future__ import annotations
+
+import argparse
+from contextlib import AbstractContextManager
+
+from emporium.admin.archive.local_store import archiving
+from emporium.admin.archive.verify import verify_archive
+from emporium.admin.backup.object_store import open_target
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.shared.console import Console
+from emporium.local.folder import StoreFolder, read_json
+from emporium.local.launcher import Launcher
+
+
+def while_up(launcher: Launcher, like: str, console: Console) -> AbstractContextManager[None]:
+    """Archive the store during a `with` block, and print the archiver's messages."""
+    return archiving(launcher, like, console.line)
+
+
+def chooses_in_archive(arguments: argparse.Namespace) -> bool:
+    """Whether `--until` or `--history` selects a point in an archive."""
+    return bool(getattr(arguments, "until", 0) or getattr(arguments, "history", ""))
+
+
+def archive_of(folder: StoreFolder) -> str:
+    """Return the `--archive` URL or directory of the store's last run, or an empty string."""
+    return str((read_json(folder.settings_file) or {}).get("ARCHIVE", ""))
+
+
+def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:
+    """Check the archive for `verify --archive`, and return the findings. Raises LocalError."""
+    with open_target(arguments.archive, patient=True) as objects:
+        console.line(f"Checking the hash chain in {objects.url}, and replaying it.")
+        if not arguments.all:
+            console.line("Objects that a base backup supersedes are checked only with --all.")
+        return verify_archive(
+            objects,
+            console.progress,
+            until=arguments.until,
+            history=arguments.history,
+            every_object=arguments.all,
+        )

@@ -1,0 +1,65 @@
+"""The records of a store that has stopped selling because orders are missing (PROTOCOL 1.18).
+
+A proof (`RowProof`) shows that a ledger row was once committed. Its *source* is the replica or
+archived history that still has the row.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.replication.snapshots.proofs import PROOFS_VERSION, RowProof
+from emporium.core.replication.wire import Record
+
+ORDERS_MISSING: Final = Unavailable(
+    "the store accepts no writes, because committed orders or changes are missing"
+)
+"""The response to every write while orders are missing. It reuses `Unavailable`, because earlier
+releases could not decode a new record type. Other processes recognize it by its text, which must
+therefore never change."""
+ARCHIVE: Final = "archive"
+"""The source name that means the archive as a whole. It is used when no single archived history is
+known to have all changes."""
+PROCEDURE: Final = 'see "Missing orders" in docs/operating/recovery.md'
+
+
+class ResumeSales(Record, frozen=True):
+    """Asks the catalog's leader to sell without the missing rows. Response: `AbandonedSources`."""
+
+    min_version = PROOFS_VERSION
+
+    dry_run: bool
+
+
+class AbandonedSources(Record, frozen=True):
+    """The replicas and archived histories that have the missing rows."""
+
+    sources: tuple[str, ...]
+
+
+def is_history(source: str) -> bool:
+    """Whether the source of a proof is a history in the archive."""
+    return bool(source) and not source.startswith(GROUPS)
+
+
+def best_source(proofs: Iterable[RowProof]) -> str:
+    """The source with the most rows, or an empty string. A replica wins a tie, because it also has
+    the idempotency keys of rejected orders, which the archive lacks."""
+    ranked = sorted(proofs, key=lambda each: (-each.row, is_history(each.source), each.source))
+    return ranked[0].source if ranked else ""
+
+
+def history_option(source: str) -> str:
+    """The `--history` option that makes `emporium restore` use this source. It is empty for
+    `ARCHIVE`, and `restore` then lists the conflicting histories."""
+    return "" if source == ARCHIVE else f" --history {source}"
+
+
+def source_text(source: str) -> str:
+    """The source of a proof, as a phrase for messages."""
+    if source == ARCHIVE:
+        return "its archive"
+    return f"history {source} of the archive" if is_history(source) else source

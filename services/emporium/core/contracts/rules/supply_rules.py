@@ -1,0 +1,69 @@
+"""Checks that an item's units are set in exactly one way: by a stock, a capacity or its `uses`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from emporium.core.contracts.messages.events import ItemState
+from emporium.core.contracts.messages.shop_requests import ItemEdit
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT as NO_OWN_LIMIT  # noqa: PLC0414
+from emporium.core.contracts.rules.extended import attributes_of
+
+NOT_WITH_CAPACITY: Final = "cannot be combined with capacity"
+
+
+def supply_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
+    """Yield the field and the violated constraint for each error in a new item or an edit."""
+    capacity = attributes_of(item).capacity
+    if isinstance(item, ItemState):
+        if capacity not in (None, item.stock):
+            yield "stock", "must equal the capacity"
+    elif item.stock is not None and item.restock is not None:
+        yield "stock", "cannot be combined with restock"
+    elif capacity is not None and (item.stock, item.restock) != (None, None):
+        yield "restock" if item.stock is None else "stock", NOT_WITH_CAPACITY
+
+
+def with_defaults(new: Mapping[str, Any]) -> dict[str, Any]:
+    """Complete the fields of a new item, which are in the API's JSON form. A ticket without a
+    number is limited only by the items that it uses, and a room without a price is not on sale."""
+    fields = {name: value for name, value in new.items() if value is not None}
+    if fields.get("uses"):
+        return fields if "stock" in fields else {"capacity": NO_OWN_LIMIT} | fields
+    if "capacity" in fields and "price" not in fields and not fields.get("on_sale"):
+        return fields | {"price": 0, "on_sale": False}
+    return fields
+
+
+def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple[str, str] | None:
+    """The field and the violated constraint if a change would leave an item without any limit, or
+    treats NO_OWN_LIMIT as a real number. Both arguments are in the API's JSON form."""
+    after = {**before, **change}
+    if after.get("capacity") == NO_OWN_LIMIT:
+        if not after.get("uses"):
+            rule = "must be a number for an item without uses, or nothing limits it"
+            if before.get("uses"):
+                rule += "; keep its uses, or set an own limit"
+            return "capacity", rule
+        for name in ("stock", "restock"):
+            if name in change:
+                return (
+                    name,
+                    "cannot be used, because only its uses limit the item; set an own limit",
+                )
+        return None
+    loses_capacity = before.get("capacity") == NO_OWN_LIMIT and after["capacity"] is None
+    if loses_capacity and change.get("stock") is None:
+        return "stock", "is required to give the item a stock; it already has no own limit"
+    return None
+
+
+def removes_limit(change: Mapping[str, Any]) -> bool:
+    """Whether a change without a `stock` removes one limit of a ticket, and so relies on the other
+    one."""
+    if "capacity" not in change:
+        return "uses" in change and not change["uses"]
+    return change["capacity"] is None or (
+        change["capacity"] == NO_OWN_LIMIT and "uses" not in change
+    )

@@ -1,0 +1,29 @@
+"""Keeps an error in a statistic, metric, trace or log from failing the work that it describes."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from contextlib import suppress
+from typing import ParamSpec, TypeVar
+
+from emporium.core.ops.telemetry import logs
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+_log = logs.logger("telemetry")
+
+
+def best_effort(function: Callable[_P, _T]) -> Callable[_P, _T | None]:
+    """Make the function log an error and return None, instead of raising it."""
+
+    @functools.wraps(function)
+    def guarded(*arguments: _P.args, **options: _P.kwargs) -> _T | None:
+        try:
+            return function(*arguments, **options)
+        except Exception:  # noqa: BLE001 (logged)
+            with suppress(Exception):  # the log may be what has failed
+                _log.exception("cannot record telemetry")
+            return None
+
+    return guarded

@@ -1,0 +1,448 @@
+"""Detects the format of an item file and validates its items.
+
+Unless `skip_invalid` is set, an invalid row fails the whole file, and the error lists the invalid
+rows.
+"""
+
+from __future__ import annotations
+
+import csv
+import shlex
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final
+
+from msgspec import structs
+
+from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.rules import shop_limits
+from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.core.contracts.rules.item_rules import first_problem
+from emporium.core.contracts.rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
+from emporium.core.contracts.rules.price_decimals import price_rule
+from emporium.core.contracts.rules.still_selling import WINDOW, still_selling
+from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium.core.contracts.rules.text import RULE, in_a_line, is_text
+from emporium.core.ledger.item_export import RECORD_COLUMN
+from emporium.editions.item_files import invalid_rows
+from emporium.editions.item_files.columns.columns import SALE_RULES, fields_in
+from emporium.editions.item_files.columns.lost_rules import RoomNames, UnusedCells
+from emporium.editions.item_files.columns.rule_columns import (
+    NO_VALUE,
+    is_room_name,
+    rule_named,
+)
+from emporium.editions.item_files.columns.unused import Unused
+from emporium.editions.item_files.drafts import (
+    CellError,
+    Draft,
+    FileCell,
+    ItemFile,
+    ItemSource,
+    ReadOptions,
+)
+from emporium.editions.item_files.formats import (
+    init_lines,
+    plain_table,
+    shopify,
+    woocommerce,
+    workbook,
+)
+from emporium.editions.item_files.formats.sheet import (
+    MAX_CELL_CHARACTERS,
+    SEPARATORS,
+    Sheet,
+    rows_of,
+)
+from emporium.editions.item_files.options import MAX_ITEMS as MAX_ITEMS  # noqa: PLC0414 (released)
+from emporium.editions.item_files.values import amounts, currency, prices, sale_rules, times
+from emporium.editions.item_files.values.ids import ids_of
+from emporium.editions.item_files.values.quantities import (
+    DuplicateError,
+    Stocks,
+    capacity_of,
+    repeated_lines,
+)
+from emporium.editions.text_files import FileError
+
+MAX_TITLE_ROWS: Final = 50
+NO_STOCK: Final = (
+    "missing stock is read as 0; see --column stock=NAME, or --stock N if no row has a stock"
+)
+_MAX_SHEETS: Final = 10  # the most sheets to search for a header; each needs a subprocess
+_EMPTY_ROW: Final = f'{SEPARATORS}" \r'
+
+
+def read(path: str | Path, options: ReadOptions) -> ItemFile:
+    """Read an item file. Raises FileError."""
+    first = workbook.read_table(path, options)
+    try:
+        return _read(first, str(path), options)
+    except FileError:
+        if not (first.has_header or options.sheet):
+            # The first sheet may be a cover sheet, so look for a header in the other visible
+            # sheets.
+            for sheet in islice(filter(first.others.get, first.others), _MAX_SHEETS - 1):
+                if (table := workbook.read_table(path, replace(options, sheet=sheet))).has_header:
+                    return _read(table, str(path), options)
+        raise
+
+
+def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
+    """Parse an item file's text. `name` is the file name in errors. Raises FileError."""
+    return _read(workbook.Table(text, "", {}), name, options)
+
+
+def _read(table: workbook.Table, name: str, options: ReadOptions) -> ItemFile:
+    unused = Unused(table.sheet, () if options.sheet else [*table.others])
+    try:
+        report = _parse(table.text, name, options, unused)
+    except FileError as error:
+        lines = (str(error), in_a_line(table.warning), unused.message())
+        raise FileError("\n".join(filter(None, lines))) from None
+    if options.strict and unused.message():
+        raise FileError(f"{name}: {unused.message()}\nnothing was loaded, because of --strict")
+    report.warnings.update({each: [] for each in (table.warning, unused.message()) if each})
+    return report
+
+
+def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFile:
+    csv.field_size_limit(max(csv.field_size_limit(), MAX_CELL_CHARACTERS))
+    report = ItemFile(name, chosen=tuple(options.columns))
+    lines = text.removeprefix("\ufeff").split("\n")
+    limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
+    try:
+        drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
+        items = dict(_validated(drafts, limit, options, report))
+        if unused.cells:
+            _check_unused(unused.cells, drafts, items, options, report)
+        if is_room_name(report.columns.get("uses", "")):
+            _check_room_ids(drafts, items, options, report)
+        report.items = _consistent(items, options, report)
+        # An import checks the sale windows later, when it also knows the store's existing items.
+        if "uses" in report.columns and not options.is_import:
+            _check_windows(report)
+    except CellError as error:
+        raise FileError(f"{name}:{error}") from None
+    if other_currency := currency.warning(drafts, options.price_decimals):
+        report.warnings[other_currency] = []
+    if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
+        raise FileError("\n".join(filter(None, (_rejection(report, options), other_currency))))
+    if not report.items and not (options.is_import and report.inactive):
+        causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
+        raise FileError(f"{name}: no items found{causes}")
+    for cause, numbers in list(report.warnings.items()):
+        report.warnings[cause] = [number for number in numbers if number not in report.invalid]
+        if numbers and not report.warnings[cause]:
+            del report.warnings[cause]
+    if options.stock is not None:
+        report.columns.pop("stock", None)
+    return report
+
+
+def _rejection(report: ItemFile, options: ReadOptions) -> str:
+    count, valid = len(report.invalid), len(report.items)
+    total = f"{count:,} invalid row{'s' * (count > 1)}"
+    if options.stock_use == "set" and (repeated := repeated_lines(report)):
+        total += "; put each item's total in one row"
+        if "price" not in report.columns or report.may_be_valuation:
+            # The first row of a repeated id is valid, but `--skip-invalid` would not load it, so do
+            # not count it. Its stock is ignored, because it may be only part of the total. Without
+            # a selling price, the row then has nothing to import.
+            valid -= len(repeated - report.invalid.keys())
+    if valid:
+        total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
+    lines = [*invalid_rows.messages(report.name, report.invalid), total]
+    return "\n".join(map(in_a_line, lines))
+
+
+def _drafts(
+    lines: list[str], options: ReadOptions, report: ItemFile, unused: Unused
+) -> Iterator[Draft]:
+    """Detect the file's format, and return its unvalidated items.
+
+    The format follows from the first header row or bookstore-style `init,...` line. If the file has
+    neither, the row most like a header is used, so that the error names the missing column.
+    """
+    filled = (index for index, line in enumerate(lines) if line.strip().strip(_EMPTY_ROW))
+    starts = list(islice(filled, MAX_TITLE_ROWS + 1))
+    best = (0, 0, "")
+    for start in starts:
+        if init_lines.START.match(lines[start]):
+            if options.columns or options.ignored_columns:
+                option = "--column" if options.columns else "--ignore-column"
+                raise CellError(
+                    FileCell("", start + 1, ""), f"{option} does not apply to init lines"
+                )
+            return init_lines.drafts(lines, start, report)
+        for separator in SEPARATORS:
+            try:
+                fields = fields_in(next(rows_of(lines, start, separator)).cells, options.columns)
+            except CellError:  # a title row, or the wrong separator
+                continue
+            if "price" in fields and fields & {"id", "title"}:
+                return _table(_sheet(lines, start, separator, options, report), unused)
+            if len(fields) > best[0]:
+                best = (len(fields), start, separator)
+    if best[0]:
+        return _table(_sheet(lines, best[1], best[2], options, report), unused)
+    if not starts:
+        return iter(())
+    raise CellError(
+        FileCell("", starts[0] + 1, ""),
+        f"expected a header such as name,price,stock or a line {init_lines.FORM}, got"
+        f" {lines[starts[0]][:80]!r}; --column FIELD=NAME maps other column names",
+    )
+
+
+def _sheet(
+    lines: list[str], start: int, separator: str, options: ReadOptions, report: ItemFile
+) -> Sheet:
+    for number, line in enumerate(lines[:start], 1):
+        if line.strip(_EMPTY_ROW):
+            report.skipped["above the header"].append(number)
+    return Sheet(rows_of(lines, start, separator), separator, options, report)
+
+
+def _table(sheet: Sheet, unused: Unused) -> Iterator[Draft]:
+    kind = next((shop for shop in (shopify, woocommerce) if shop.recognizes(sheet)), plain_table)
+    is_export = kind is not plain_table or {"held", RECORD_COLUMN} & sheet.keys.keys()
+    if is_export and sheet.options.stock_use == "add":
+        cause = "an export lists the whole stock; --add-stock needs a table of delivered quantities"
+        raise FileError(f"{sheet.report.name}: {cause}")
+    yield from kind.drafts(sheet)
+    unused.add_columns(sheet)
+
+
+def _validated(
+    drafts: list[Draft], limit: int, options: ReadOptions, report: ItemFile
+) -> Iterator[tuple[int, InitialItem]]:
+    if len(drafts) > limit:
+        raise CellError(drafts[-1].item, f"the file has more than {limit} items")
+    amounts.check_one_currency(draft.price for draft in drafts)
+    numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
+    mark = options.decimal_mark or amounts.decimal_mark(numbers)
+    stocks, is_delivery = Stocks(drafts, options, mark, report), options.stock_use == "add"
+    first_lines: dict[str, int] = {}
+    titles: dict[int, str] = {}
+    for draft in drafts:
+        line = draft.item.line
+        try:
+            _check_id(draft.item, {} if is_delivery else first_lines)
+            quantity = stocks.of(draft)
+            attributes = _attributes(draft, mark, options, has_stock=quantity is not None)
+            # An item with a capacity starts with that much stock. An import keeps the row's stock
+            # instead, because it detects edits by comparing it with the stock at export time.
+            is_compared = options.is_import and draft.stock.text
+            if attributes and attributes.capacity is not None and not is_compared:
+                quantity = attributes.capacity
+            on_sale = _is_on_sale(draft, attributes)
+            has_price = draft.price.text or (
+                draft.price.column and (on_sale or not _is_room(attributes))
+            )
+            item = InitialItem(
+                draft.item.text,
+                quantity or 0,
+                _price(draft, options, mark, report) if has_price else 0,
+                _text(draft.topic.holding(draft.topic.text or options.topic), LONGEST_TOPIC),
+                _text(draft.title, LONGEST_TITLE),
+                on_sale,
+                sale_rules.limit_of(draft.limit_per_customer, mark),
+                attributes,
+            )
+            if options.is_import:
+                report.sources.append(_source(draft, options, mark, report))
+        except CellError as error:
+            report.invalid[line] = _with_remedy(error, report)
+            continue
+        if quantity is None and not options.is_import:
+            report.warnings[NO_STOCK].append(line)
+        if report.columns and item.on_sale and not item.price and not options.is_import:
+            report.warnings["the price is 0"].append(line)
+        titles[line] = item.title
+        yield line, item
+    counts = Counter(titles.values())
+    if report.columns and len(counts) < len(titles) and not (is_delivery or report.exported):
+        lines = [line for line, title in titles.items() if counts[title] > 1]
+        report.warnings["several items have the same title"] = lines
+
+
+def _check_unused(
+    cells: UnusedCells,
+    drafts: list[Draft],
+    items: dict[int, InitialItem],
+    options: ReadOptions,
+    report: ItemFile,
+) -> None:
+    """Report the items that would sell without a rule in one of their unused cells. An import
+    decides later, when it knows the store's items."""
+    goods = {x.item for x in items.values() if x.price and x.stock and not x.attributes}
+    for draft in drafts:
+        if not (item := items.get(line := draft.item.line)):
+            continue
+        uses = dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)
+        # A bundle of goods would have its number in the column that has their stock.
+        limit = None if uses.keys() <= goods else cells.own_limit(draft, item)
+        report.may_have_quotas |= limit is not None
+        if error := cells.sale_time(line, item) or limit:
+            # Other names are too uncertain to stop the update of an existing ticket.
+            is_certain = not options.is_import or rule_named(error.cell.column) in WINDOW
+            (report.invalid if is_certain else report.invalid_if_new)[line] = error
+    if options.is_import:
+        report.unread_uses += cells.rooms(items)
+        return
+    rooms = RoomNames((), items.values())
+    for cell in cells.rooms(items):
+        item = items[cell.line]
+        if error := rooms.lost(cell, item.item, dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)):
+            report.invalid.setdefault(cell.line, error)
+
+
+def _check_room_ids(
+    drafts: list[Draft], items: dict[int, InitialItem], options: ReadOptions, report: ItemFile
+) -> None:
+    """Drop and report the tickets that name their room by its title."""
+    rooms = RoomNames(options.stored_items(), items.values())
+    for cell in (cell for x in drafts for each, cell in x.attributes if each.name == "uses"):
+        rules = items[cell.line].attributes if cell.line in items else None
+        if rules and (error := rooms.misnamed(cell, dict(rules.uses))):
+            report.invalid[cell.line] = error
+            del items[cell.line]
+
+
+def _consistent(
+    items: dict[int, InitialItem], options: ReadOptions, report: ItemFile
+) -> tuple[InitialItem, ...]:
+    """Drop and report the items whose attributes conflict with each other or with another item,
+    such as `uses` that names a missing item. `items` is keyed by line number."""
+    # In an import, an item that the file lacks may exist in the store.
+    absent = NO_ITEM_ATTRIBUTES if options.is_import else None
+
+    def stored(name: str) -> ItemAttributes | None:
+        return known.get(name, absent)
+
+    # The second pass drops the items whose `uses` names an item that the first pass dropped.
+    for _ in range(2):
+        known = {each.item: each.attributes or NO_ITEM_ATTRIBUTES for each in items.values()}
+        for line, each in items.items():
+            if each.attributes and (found := first_problem({each.item: each.attributes}, stored)):
+                cell = FileCell("", line, report.columns[found.field])
+                report.invalid[line] = _with_remedy(CellError(cell, found.rule), report)
+        items = {line: each for line, each in items.items() if line not in report.invalid}
+    report.sources = [each for each in report.sources if each.line in items]
+    return tuple(items.values())
+
+
+def _with_remedy(error: CellError, report: ItemFile) -> CellError:
+    """If the invalid cell holds a rule, add the option that loads the file without that rule."""
+    column = error.cell.column
+    if column in map(report.columns.get, (*SALE_RULES, "capacity", "own limit")):
+        error.args = (f"{error}; --ignore-column {shlex.quote(column)} drops the column",)
+    return error
+
+
+def _check_windows(report: ItemFile) -> None:
+    items = {
+        each.item: structs.replace(each.attributes, on_sale=each.on_sale)
+        for each in report.items
+        if each.attributes
+    }
+    report.warnings.update({text: [] for _, text in still_selling(items, items)})
+
+
+def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
+    if not ITEM_ID.fullmatch(item.text):
+        raise CellError(
+            item,
+            f"{item.text[:80]!r} must be 1 to 64 ASCII letters, digits, dots, dashes or"
+            " underscores, starting with a letter or digit",
+        )
+    if (first := first_lines.setdefault(item.text, item.line)) != item.line:
+        raise DuplicateError(item, first)
+
+
+def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> int:
+    decimals = options.price_decimals
+    try:
+        return prices.charged(draft, mark, decimals)
+    except CellError as error:
+        # Retry with rounding. If the error was not about excess decimal places, this raises too.
+        rounded = prices.charged(draft, mark, decimals, rounds=True)
+        if not options.round_prices:
+            cause = f"{error.cell.text!r} {price_rule(decimals)}; --round-prices rounds it"
+            raise CellError(error.cell, cause) from None
+    report.warnings["the price is rounded"].append(draft.item.line)
+    return rounded
+
+
+def _attributes(
+    draft: Draft, mark: str, options: ReadOptions, *, has_stock: bool
+) -> ItemAttributes | None:
+    values: dict[str, Any] = {}
+    for each, cell in draft.attributes:
+        if (text := cell.text.strip()).lower() in NO_VALUE:
+            continue
+        if each.name == "capacity":
+            values[each.name] = capacity_of(cell, mark)
+            if values[each.name] == NO_OWN_LIMIT and not (options.is_import or "uses" in values):
+                raise CellError(cell, f"{text!r} needs `uses`, or nothing limits the item")
+            continue
+        try:
+            if each.name in WINDOW:
+                is_end = each.name == "sale_ends_at"
+                text = times.with_offset(text, options.time_zone, is_end=is_end)
+            if (value := each.kind.parse(text)) != each.default:
+                values[each.name] = value
+        except ValueError as error:
+            raise CellError(cell, f"{cell.text[:40]!r} {error}") from None
+    # `parse_items` does not ask for capacities, but must read the column in our own files.
+    has_column = not options.is_import and any(x.name == "capacity" for x, _ in draft.attributes)
+    is_unlimited = "uses" in values and not has_stock and not draft.shares_number
+    if is_unlimited and (options.capacities or has_column):
+        values.setdefault("capacity", NO_OWN_LIMIT)
+    return ItemAttributes(**values) if values else None
+
+
+def _is_room(attributes: ItemAttributes | None) -> bool:
+    return attributes is not None and attributes.capacity is not None and not attributes.uses
+
+
+def _is_on_sale(draft: Draft, attributes: ItemAttributes | None) -> bool:
+    """A room without a price is closed, unless its row says otherwise."""
+    is_closed = _is_room(attributes) and not (draft.price.text or draft.on_sale.text)
+    return not is_closed and sale_rules.on_sale_of(draft.on_sale)
+
+
+def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
+    """Record which fields a row specifies, so that an import leaves the others unchanged."""
+    # A title that was only copied from the id's cell does not count as given. Init lines always
+    # have a title field, and leave `report.columns` empty.
+    in_title_column = not report.columns or draft.title.column == report.columns.get("title")
+    given = {
+        "title": in_title_column and draft.title != draft.item,
+        "topic": draft.topic.text,
+        "price": draft.price.text,
+        "stock": options.stock is not None or draft.stock.text.strip() or draft.sold_out,
+        "on_sale": draft.on_sale.text.strip(),
+        "limit_per_customer": draft.limit_per_customer.column,
+    }
+    # An empty cell clears an attribute that has an empty value, such as a sale time. It leaves
+    # other attributes, such as a boolean or the capacity, unchanged.
+    for each, cell in draft.attributes:
+        given[each.name] = each.kind.empty is not None or cell.text.strip().lower() not in NO_VALUE
+    has_held = options.stock is None and amounts.readings(draft.held.text)
+    return ItemSource(
+        draft.item.line,
+        tuple(filter(given.get, given)),
+        amounts.stock_of(draft.held, mark) if has_held else 0,
+        ids_of(draft.other_names),
+    )
+
+
+def _text(cell: FileCell, longest: int) -> str:
+    if not is_text(cell.text, longest):
+        raise CellError(cell, f"must be 1 to {longest} characters, {RULE}")
+    return cell.text

@@ -1,0 +1,1 @@
+"""The test and teaching harness. Only `emporium.cli` and `emporium.compat` import it."""

@@ -1,0 +1,149 @@
+"""Scenarios 5-8, from the course designs: kill a catalog replica with SIGKILL, and restart it.
+
+Each replica records its operations in an activity log. The scenarios compare these logs with golden
+logs, which are files of the expected lines (see `golden.py`).
+"""
+
+from __future__ import annotations
+
+from emporium.client.http_client import Recorded
+from emporium.lab.checkers.history import now_ns
+from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.scenarios import golden
+from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
+from emporium.lab.scenarios.timed_faults import longest_gap_s
+
+BOOK = "4"
+COPIES = 3
+FAILBACK_S = 60.0
+"""How long to wait for a failback. It is long, because the preferred replica waits longer to take
+over each time it has lost leadership."""
+
+
+def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golden.Marks) -> None:
+    """Try three purchases of book 4, whose stock is `before`, and check the resulting stock. If
+    there was enough stock, also compare the activity logs with the golden logs of scenario
+    `number`."""
+    store = context.store()
+    results = [store.buy_book(BOOK) for _ in range(COPIES)]
+    expected = min(before, COPIES)
+    bought = sum(isinstance(result, Recorded) for result in results)
+    context.check(
+        f"{expected} of {COPIES} purchases succeed", bought == expected, f"stock was {before}"
+    )
+    if expected == COPIES:
+        golden.compare(context, number, marks, words={})
+    after = store.lookup_book(BOOK).stock
+    context.check("a lookup shows the sales", after == before - bought, f"{before} → {after}")
+    check_stock_everywhere(context, store, BOOK, after)
+    store.close()
+
+
+def _healthy_primary(context: ScenarioContext) -> MemberStatus:
+    """Wait until all replicas are healthy, so that the next kill leaves a majority. Returns the
+    catalog leader, after any pending failback."""
+    context.wait_healthy()
+    return context.settled_primary("catalog")
+
+
+def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
+    """Kill one catalog replica. Check that purchases and lookups still work, and that the other
+    replicas' activity logs match the golden logs of scenario `number`."""
+    context.wait_equal("catalog")
+    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    marks = golden.without(golden.mark(context), victim.name)
+    killed = now_ns()
+    context.cluster.kill(victim.name)
+    context.memory[victim.name] = victim
+    context.all_gone([victim])
+    _buy_copies(context, stock, number, marks)
+    context.result.figures["longest_gap_s"] = longest_gap_s(context.recorder.operations(), killed)
+
+
+def _killed(context: ScenarioContext, *, leader: bool) -> MemberStatus | None:
+    """The catalog replica that is dead, or the leader or follower that an earlier scenario killed
+    and the platform has restarted. Returns its status from before the kill, if that was saved."""
+    for replica in context.replicas("catalog"):
+        if not replica.pid and not replica.process:
+            return context.memory.get(replica.name, replica)
+    return next((each for each in context.memory.values() if each.leading == leader), None)
+
+
+def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> None:
+    """Restart the dead replica, and check that it catches up on the sales that it missed.
+
+    The activity logs must match the golden logs of scenario `number`, unless the platform restarts
+    the replica by itself. In that case it may have missed fewer sales, and may have logged them
+    before `golden.mark` sets the starting point of the comparison.
+    """
+    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    marks = golden.mark(context, before.name)
+    started = context.cluster.start(before.name)
+    (after,) = context.wait_healthy(before.name)
+    context.new_process(before, after)
+    context.wait_healthy()
+    store = context.store()
+    check_stock_everywhere(context, store, BOOK, stock)
+    if started:
+        golden.compare(context, number, marks, words={"STOCK": str(stock)})
+    context.check("the replica is a voter and has caught up", after.voter and after.caught_up)
+    context.check(
+        "the replica kept its journal",
+        before.incarnation in ("", after.incarnation),
+        f"incarnation {after.incarnation}",
+    )
+    store.close()
+
+
+def _check_failback(context: ScenarioContext) -> None:
+    """Check that the preferred replica leads again, if the group's mode has failback."""
+    if not context.fails_back("catalog"):
+        return
+    text = "the preferred replica is the leader again"
+    try:
+        preferred = context.wait_for_failback("catalog", FAILBACK_S)
+    except AssertionError as error:
+        context.check(text, passed=False, detail=str(error))
+    else:
+        context.check(text, passed=True, detail=preferred)
+
+
+def primary_crashes(context: ScenarioContext) -> None:
+    """Kill the catalog leader; a follower takes over."""
+    before = _healthy_primary(context)
+    _crash(context, before, 5)
+    after = context.wait_leader("catalog", before.epoch)
+    context.new_epoch("catalog", before, after)
+    check_even_load(context)
+
+
+def primary_recovers(context: ScenarioContext) -> None:
+    """Restart the killed leader; it catches up and, with failback, leads again."""
+    victim = _killed(context, leader=True)
+    if victim is None:
+        victim = _healthy_primary(context)
+        _crash(context, victim, 5)
+        context.wait_leader("catalog", victim.epoch)
+    _recover(context, victim, 6)
+    _check_failback(context)
+
+
+def backup_crashes(context: ScenarioContext) -> None:
+    """Kill a catalog follower; clients are unaffected."""
+    before = _healthy_primary(context)
+    victim = context.backups("catalog")[0]
+    _crash(context, victim, 7)
+    after = context.primary("catalog")
+    context.check("the leader is unchanged", after.name == before.name, after.name)
+    check_even_load(context)
+
+
+def backup_recovers(context: ScenarioContext) -> None:
+    """Restart the killed follower; it catches up."""
+    victim = _killed(context, leader=False)
+    if victim is None:
+        _healthy_primary(context)
+        victim = context.backups("catalog")[0]
+        _crash(context, victim, 7)
+    _recover(context, victim, 8)

@@ -1,0 +1,71 @@
+"""Detects whether a data directory is the original or a copy, even after a rename or a reboot."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from emporium.local.event_file import EventReader
+from emporium.local.folder import StoreFolder
+
+_MACHINE_ID: Final = Path("/etc/machine-id")
+_APPEND_MS: Final = 2_000  # the maximum delay between an event's timestamp and its write
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """The location of a data directory. This record outlasts a run of the store. run.json also has
+    the path and inode, but is deleted when the store stops."""
+
+    machine: str
+    path: str
+    device: str
+    inode: str
+
+
+def place_of(folder: StoreFolder) -> Place:
+    """Return the machine, path, device and inode of `folder`, which must exist."""
+    try:  # hash the machine ID, because it is confidential
+        machine = hashlib.sha256(b"emporium" + _MACHINE_ID.read_bytes()).hexdigest()[:16]
+    except OSError:
+        machine = ""
+    found = folder.root.stat()
+    return Place(machine, os.path.realpath(folder.root), str(found.st_dev), str(found.st_ino))
+
+
+def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
+    """Whether `folder` may be a copy of the directory in which the store last ran.
+
+    `before` is the location recorded at that run. A different machine or inode indicates a copy.
+    Renaming the original changes only its path, and a reboot may change only its device number. A
+    mounted file system snapshot keeps the inode, but changes both path and device. A directory that
+    was moved to another file system looks like a copy, and is reported as one.
+    """
+    if before is None:
+        return _events_were_rewritten(folder)
+    now = place_of(folder)
+    if (now.machine, now.inode) != (before.machine, before.inode):
+        return True
+    return now.path != before.path and now.device != before.device
+
+
+def is_occupied(place: Place) -> bool:
+    """Whether the data directory that `place` describes is still at its recorded path."""
+    folder = StoreFolder(Path(place.path))
+    return os.path.lexists(folder.store_file) and not may_be_copy(folder, place)
+
+
+def _events_were_rewritten(folder: StoreFolder) -> bool:
+    """Detect a copy of a store from before 0.5.0, which recorded no location.
+
+    In the original directory, the event file's ctime is the time of its last event. Copying always
+    sets a new ctime, so a later ctime indicates a copy.
+    """
+    reader = EventReader(folder.events_file)
+    reader.look()
+    if not reader.events:
+        return False
+    return 1000 * folder.events_file.stat().st_ctime > reader.events[-1].at + _APPEND_MS

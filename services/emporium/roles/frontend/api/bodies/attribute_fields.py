@@ -1,0 +1,63 @@
+"""Adds a field for each declared item or order attribute to request and response bodies.
+
+Attributes are the optional properties in `contracts/rules/attributes.py`, such as `capacity`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Annotated, Any, Literal, TypeVar, cast
+
+from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
+
+from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL, Attribute, declared
+from emporium.core.contracts.rules.extended import shown_attributes
+
+S = TypeVar("S", bound=Struct)
+
+
+def with_fields(
+    attributes: Iterable[Attribute],
+    absent: Literal["default", "unset", "response"] = "default",
+    **options: Any,
+) -> Callable[[type[S]], type[S]]:
+    """A class decorator that appends an optional field for each attribute.
+
+    `absent` selects the value of an omitted field. With "default" it is the attribute's default,
+    and with "unset" it is UNSET. "response" is like "default", but uses UNSET for the attributes
+    that responses omit instead of sending null (`kind.sparse`). `options` are passed to
+    `defstruct`.
+    """
+
+    def field(each: Attribute) -> tuple[str, Any, Any]:
+        if absent == "response" and each.kind.sparse:
+            return each.name, _type(each) | UnsetType, UNSET
+        nullable = _type(each) | None if each.kind.empty == each.default else _type(each)
+        if absent == "unset":
+            return each.name, nullable | UnsetType, UNSET
+        return each.name, nullable, each.kind.to_json(each.default)
+
+    def decorate(struct: type[S]) -> type[S]:
+        fields = list(map(field, attributes))
+        namespace = {"__doc__": struct.__doc__, "__module__": struct.__module__}
+        made = defstruct(struct.__name__, fields, bases=(struct,), namespace=namespace, **options)
+        return cast("type[S]", made)
+
+    return decorate
+
+
+def _type(attribute: Attribute) -> Any:
+    value = attribute.kind.json_type
+    if attribute.level >= EXTENDED_LEVEL:  # older attributes are described in the body's docstring
+        value = Annotated[value, Meta(description=attribute.meaning)]
+    return value
+
+
+def filled(body: S, record: object) -> S:
+    """Copy the attributes that were added in feature level 5 or later from `record` into `body`,
+    and return `body`. Only attributes that responses show are copied. Most records have none."""
+    if (values := shown_attributes(record)) is not None:
+        for each in declared(type(values)):
+            if each.level >= EXTENDED_LEVEL and each.shown:
+                setattr(body, each.name, each.in_response(getattr(values, each.name)))
+    return body

@@ -1,0 +1,158 @@
+"""The read-only routes that tell what item writes would do, and whether they have been applied.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from flask import Blueprint
+from msgspec import Struct
+
+from emporium.core.contracts.messages.catalog_requests import (
+    FindOutcome,
+    ItemFound,
+    ItemList,
+    NoOutcome,
+    StockTaken,
+    TakeRefused,
+)
+from emporium.core.contracts.messages.offers import ReadOffers
+from emporium.core.contracts.messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
+from emporium.core.contracts.preview.prediction import Item
+from emporium.core.contracts.preview.preview import affecting_users, preview
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.core.http.web import access, web
+from emporium.core.http.web.loop_routes import async_route
+from emporium.core.http.web.replies import Reply, json_reply
+from emporium.core.ledger.received_rows import rows_in
+from emporium.core.ledger.records import places_order
+from emporium.core.ops import errors
+from emporium.core.replication.feature_levels import levels
+from emporium.roles.frontend.api.bodies import fields, write_requests
+from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
+from emporium.roles.frontend.api.routes.item_export import pages
+from emporium.roles.frontend.api.routes.items import shown
+from emporium.roles.frontend.api.routes.sales import read_figures
+from emporium.roles.frontend.api.routes.unset_fields import check_nulls
+from emporium.roles.frontend.dependencies import FrontendDependencies
+from emporium.roles.frontend.routing.permits import single_permit
+from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
+
+ROUTE: Final = "/v1/item-preview"
+_BATCHES: Final = ("create", "change")
+_Changes = list[dict[str, Any]]
+
+
+class ItemWriteState(Struct):
+    """`position` is the write's place in the ledger, or null if no batch has succeeded with this
+    key. A later write has a higher position."""
+
+    position: int | None
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """Build the routes, which require the read token."""
+    routes = Blueprint("item_preview", __name__)
+    reader, cluster = dependencies.reader, dependencies.cluster
+
+    @routes.post(ROUTE)
+    @async_route
+    async def preview_items() -> Reply:
+        access.require(dependencies.limits, access.READ)
+        web.parameters()
+        body = write_requests.batch_document(dependencies.limits, _BATCHES, *_BATCHES)
+        created, edits = _proposed(body)
+        beats = (each for role in GROUPS for each in cluster.heartbeats(role))
+        level = max(map(levels.of_heartbeat, beats), default=0)
+        new = {each["item"] for each in created}
+        used = {name for each in created + edits for name in each.get("uses") or ()}
+        async with single_permit(reader.list_gate):
+            await check_nulls(dependencies, body.get("change", ()), is_batch=True)
+            if repeated := await _existing(reader, new, level):
+                raise errors.BadRequest("item", f"item {min(repeated)} already exists")
+            items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
+            users = await _users(reader, affecting_users(items, created + edits))
+            items |= await _read(dependencies, users - items.keys(), level)
+        for at, change in enumerate(edits):
+            write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
+        result = preview(items, created + edits, dependencies.clock.stamp_ms(), level)
+        return json_reply(result, 200, NO_STORE)
+
+    @routes.get("/v1/item-writes/<request_id>")
+    @async_route
+    async def find_item_write(request_id: str) -> Reply:
+        access.require(dependencies.limits, access.READ)
+        web.parameters()
+        query = FindOutcome(fields.KEY_IN_PATH.parse(request_id))
+        found, position = await reader.ask_async("catalog", query, LEADER_FIRST), None
+        if isinstance(found, StockTaken):
+            row = rows_in(found)[0][0]
+            position = None if places_order(row) else row.number
+        elif not isinstance(found, NoOutcome | TakeRefused):
+            raise errors.NotServing("the catalog returned no result")
+        return json_reply(ItemWriteState(position), 200, NO_STORE)
+
+    return routes
+
+
+def _proposed(body: dict[str, Any]) -> tuple[_Changes, _Changes]:
+    """Parse the body's new items and edits as their own routes would. Raises BadRequest."""
+    new, edits = ({"items": body.get(name, [])} for name in _BATCHES)
+    created = write_requests.new_items("preview", new).items if new["items"] != [] else ()
+    changed = write_requests.item_changes("preview", edits).items if edits["items"] != [] else ()
+    return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, changed)]
+
+
+async def _read(
+    dependencies: FrontendDependencies, wanted: Iterable[str], level: int
+) -> dict[str, Item]:
+    """Read these items and the items that they use. Raises NotFound."""
+    items, names = {}, sorted(wanted)
+    for page in pages(names):
+        found, occupied = await read_figures(dependencies, page, {})
+        sold: dict[str, tuple[int, int]] = {}
+        if level == ReadSales.min_level:  # only the order group has the figures at this level
+            query = ReadSales(dependencies.clock.stamp_ms(), 0, 0, tuple(found))
+            report = await dependencies.reader.ask_async("order", query, LEADER_FIRST)
+            sold = report.items if isinstance(report, SalesReport) else {}
+        for name, each in found.items():
+            if isinstance(each, ItemFigures):
+                ordered = each.sold + each.view.held
+                items[name] = Item(shown(each.view), ordered, each.taken, occupied.get(name))
+            else:
+                item = Item(shown(each))
+                items[name] = Item(item.fields, sold[name][0] + item["held"]) if sold else item
+    return items
+
+
+async def _existing(reader: Reader, names: set[str], level: int) -> set[str]:
+    """Those of the `names` that the store has."""
+    found = set()
+    if level < ReadOffers.min_level:
+        for name in names:
+            read = (await reader.item_async(name)).answer
+            if read is not None and isinstance(read.value, ItemFound):
+                found.add(name)
+        return found
+    for page in pages(sorted(names)):
+        read = (await reader.offers_async(tuple(page))).answer
+        if read is None or not isinstance(read.value, ItemList):
+            raise errors.NotServing("the catalog returned no result")
+        found.update(each.item for each in read.value.items)
+    return found & names
+
+
+async def _users(reader: Reader, used: Iterable[str]) -> set[str]:
+    names, users, after = tuple(sorted(used)), set[str](), ""
+    while names:
+        page = (await reader.search(ListUsers(names, LINEARIZABLE, after))).answer
+        if page is None or not isinstance(page.value, ItemList):
+            raise errors.NotServing("the catalog returned no result")
+        users.update(each.item for each in page.value.items)
+        if not (after := page.next):
+            break
+    return users

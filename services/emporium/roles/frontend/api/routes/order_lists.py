@@ -1,0 +1,115 @@
+"""The filters and pages of `/v1/orders`, `/v1/ledger` and `/v1/orders.csv`.
+
+From feature level 7 on, the order group's leader filters by item and state. Below that level, and
+for `read=local`, the frontend fetches one page and filters it itself.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from emporium.core.contracts.messages.catalog_requests import Order, Sale
+from emporium.core.contracts.messages.events import OrderStatus
+from emporium.core.contracts.messages.order_selection import (
+    OrderFilter,
+    SelectedOrders,
+    SelectOrders,
+)
+from emporium.core.contracts.messages.reports import ListOrdersAt, OrdersAt
+from emporium.core.contracts.messages.shop_requests import CursorInvalid
+from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL
+from emporium.core.contracts.rules.plain_purchases import as_order
+from emporium.core.http.web.validation import Parameter
+from emporium.core.ops import errors
+from emporium.roles.frontend.api.bodies import fields
+from emporium.roles.frontend.api.routes.sales import ItemIds
+from emporium.roles.frontend.events.cursors import Cursor, CursorGone
+from emporium.roles.frontend.routing import feature_level
+from emporium.roles.frontend.routing.order_reader import OrderReader, Page
+from emporium.roles.frontend.routing.reading import LEADER_FIRST
+
+ITEM: Final = Parameter[str](
+    "item", "query", ItemIds, "Return orders with a line of any of these comma-separated items"
+)
+STATE: Final = Parameter[str]("state", "query", OrderStatus, "Return orders in this state")
+FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name)
+
+_Response = TypeVar("_Response")
+
+
+class Listed(NamedTuple):
+    """A page of orders. `at` is the ledger position that it reflects, and `times` has each order's
+    confirmation and cancellation time. Both depend on the query that read the page: `SelectOrders`
+    sets both, `ListOrdersAt` sets only `at`, and the queries of lower feature levels leave both
+    empty."""
+
+    orders: Sequence[Sale]
+    next: int | None
+    watermark: int = 0
+    at: str = ""
+    times: Sequence[tuple[int | None, int | None]] = ()
+
+
+class OrderLister:
+    """Reads the orders that a request's `FILTERS` select. The methods can make several calls to
+    replicas, so use them within `single_permit`, which keeps one slot under the frontend's
+    concurrency limit for all those calls."""
+
+    def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
+        """Parse the filters in `query`. Raises BadRequest."""
+        items = tuple(filter(None, ITEM.read(query).split(",")))
+        self._wanted = OrderFilter(fields.CUSTOMER.read(query), items, STATE.read(query))
+        self._orders, self._scans = orders, bool(items or self._wanted.state)
+
+    async def oldest(self, after: int, limit: int, level: str) -> Listed:
+        """Read up to `limit` matching orders with numbers above `after`, oldest first. `level` is
+        the read consistency level."""
+        if self._scans and level != LOCAL and self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, after, limit))
+        return self._filtered(await self._orders.page(after, limit, level, self._wanted.customer))
+
+    async def newest(self, before: int, limit: int) -> Listed:
+        """Read up to `limit` matching orders with numbers below `before` (0 for no bound), newest
+        first."""
+        if self._scans and self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, before, limit, newest_first=True))
+        found, rest = await self._orders.newest(before, limit, self._wanted.customer)
+        return Listed(self._matching(found), rest)
+
+    async def as_of(self, at: Cursor, after: int, limit: int) -> Listed:
+        """Like `oldest`, but shows the orders as they were at the ledger position `at`. Raises
+        CursorGone."""
+        if self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, after, limit, *at))
+        if not (at.position or self._has(ListOrdersAt)):
+            return await self.oldest(after, limit, LINEARIZABLE)
+        page = await self._ask(ListOrdersAt(after, limit, self._wanted.customer, *at), OrdersAt)
+        return self._filtered(page, str(Cursor(page.position, page.chain)))
+
+    def _has(self, query: type[SelectOrders | ListOrdersAt]) -> bool:
+        return feature_level.known_enabled(self._orders.cluster, query.min_level)
+
+    async def _select(self, query: SelectOrders) -> Listed:
+        page = await self._ask(query, SelectedOrders)
+        at = str(Cursor(page.position, page.chain))
+        return Listed(page.orders, page.cursor or None, page.watermark, at, page.times)
+
+    async def _ask(self, query: SelectOrders | ListOrdersAt, kind: type[_Response]) -> _Response:
+        found = await self._orders.reader.ask_async("order", query, LEADER_FIRST)
+        if isinstance(found, CursorInvalid):
+            raise CursorGone(Cursor(query.position, query.chain), "start the download again")
+        if not isinstance(found, kind):
+            raise errors.NotServing("unexpected response from the order replica")
+        return found
+
+    def _filtered(self, page: Page | OrdersAt, at: str = "") -> Listed:
+        rest = page.orders[-1].number if page.more else None
+        return Listed(self._matching(page.orders), rest, page.watermark, at)
+
+    def _matching(self, sales: Sequence[Sale]) -> Sequence[Sale]:
+        if not self._scans:
+            return sales
+        if self._wanted.state and not all(isinstance(each, Order) for each in sales):
+            raise errors.NotServing("the states of the orders are unavailable")
+        return [each for each in sales if self._wanted.matches(as_order(each))]

@@ -1,0 +1,125 @@
+"""Serves the CSV export of orders (`/v1/orders.csv`) and an order's state history.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Final
+
+from flask import Blueprint
+from msgspec import Struct
+
+from emporium.contracts.csv_table import csv_lines
+from emporium.core.contracts.messages.events import OrderStatus
+from emporium.core.contracts.rules.prices import format_price
+from emporium.core.contracts.rules.spreadsheet import as_text
+from emporium.core.http.web import access, audit, web
+from emporium.core.http.web.loop_routes import async_route
+from emporium.core.http.web.replies import Reply, json_reply
+from emporium.core.http.web.validation import Parameter, string
+from emporium.core.ops import errors
+from emporium.roles.frontend.api.bodies import fields, responses
+from emporium.roles.frontend.api.bodies.representations import order_of, timestamp
+from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
+from emporium.roles.frontend.api.routes.order_lists import FILTERS, Listed, OrderLister
+from emporium.roles.frontend.dependencies import FrontendDependencies
+from emporium.roles.frontend.events import cursors
+from emporium.roles.frontend.routing.order_reader import OrderReader
+from emporium.roles.frontend.routing.permits import single_permit
+
+CSV_ROUTE: Final = "/v1/orders.csv"
+CSV_TYPE: Final = "text/csv; charset=utf-8"
+COLUMNS: Final = (
+    *("order", "placed_at", "state", "customer", "side"),
+    *("item", "quantity", "price", "amount", "replaces", "replaced_by"),
+    *("confirmed_at", "cancelled_at", "reference"),
+)
+AT: Final = Parameter[str](
+    "at",
+    "query",
+    Annotated[str, string(cursors.PATTERN, "must be the `at` value of a `Link` header")],
+    "The ledger position to show, from the `Link` header; by default the newest",
+)
+
+
+class StateChange(Struct):
+    """An order entered `state`."""
+
+    state: OrderStatus
+    at: responses.Timestamp
+
+
+class OrderHistory(Struct):
+    """The states of an order, oldest first."""
+
+    history: list[StateChange]
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """Build the CSV export and order history routes."""
+    routes = Blueprint("order_reports", __name__)
+    limits, reader = dependencies.limits, dependencies.reader
+    orders = OrderReader(dependencies.cluster, reader)
+
+    @routes.get(CSV_ROUTE)
+    @async_route
+    async def export_orders() -> Reply:
+        access.require(limits, access.READ)
+        query = web.parameters("after", *FILTERS, AT.name)
+        after, at = fields.AFTER_ORDER.read(query), cursors.Cursor.parse(AT.read(query))
+        lister = OrderLister(orders, query)
+        async with single_permit():
+            page = await lister.as_of(at, after, fields.MOST_ORDERS)
+        rows = [
+            row
+            for order, times in zip(page.orders, _times(page), strict=True)
+            for row in _rows(order_of(order), times, dependencies.price_decimals)
+        ]
+        filters = {name: query.get(name, "") for name in FILTERS}
+        link = web.link_to_rest(CSV_ROUTE, after=str(page.next or ""), **filters, at=page.at)
+        audit.export_orders(limits, [order.number for order in page.orders])
+        text = csv_lines(rows if after else [COLUMNS, *rows])
+        return Reply(200, [("Content-Type", CSV_TYPE), *(NO_STORE | link).items()], text.encode())
+
+    @routes.get("/v1/orders/<number>/history")
+    @async_route
+    async def show_history(number: str) -> Reply:
+        access.require(limits, access.READ)
+        web.parameters()
+        wanted = fields.ORDER_NUMBER.parse(number)
+        if (found := await orders.history(wanted)) is None:
+            raise errors.NotFound(f"order {wanted} does not exist")
+        history = [StateChange(state, timestamp(stamp)) for state, stamp in found.states]
+        return json_reply(OrderHistory(history), 200, NO_STORE)
+
+    return routes
+
+
+def _times(page: Listed) -> list[list[str]]:
+    """Format each order's `confirmed_at` and `cancelled_at` cells. A cell is empty if the event has
+    not happened, and "unknown" if the store's feature level does not provide these times."""
+    cells = [["" if each is None else timestamp(each) for each in pair] for pair in page.times]
+    return cells or [["unknown", "unknown"]] * len(page.orders)
+
+
+def _rows(order: responses.Order, times: list[str], decimals: int) -> Iterator[tuple[object, ...]]:
+    """A CSV row for each line of the order. Raises NotServing if the order's state is unavailable,
+    because a file with missing states would still look complete."""
+    if not order.state:
+        raise errors.NotServing(f"the state of order {order.number} is unavailable")
+    head = (
+        order.number,
+        order.committed_at,
+        order.state,
+        as_text(order.customer or ""),
+        order.side,
+    )
+    links = [getattr(order, name) or "" for name in ("replaces", "replaced_by")]
+    tail = (*links, *times, as_text(getattr(order, "reference", "") or ""))
+    for line in order.lines:
+        amounts = [
+            format_price(each, decimals) for each in (line.price, line.price * line.quantity)
+        ]
+        yield (*head, as_text(line.item), line.quantity, *amounts, *tail)

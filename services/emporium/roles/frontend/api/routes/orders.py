@@ -1,0 +1,397 @@
+"""`/v1/orders` places, reads, confirms and cancels orders. `/v1/purchases` returns the outcome of
+an idempotency key."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Literal
+
+from flask import Blueprint
+from msgspec import UNSET, to_builtins
+
+from emporium.core.contracts.messages.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED
+from emporium.core.contracts.messages.missing_orders import ORDERS_MISSING
+from emporium.core.contracts.messages.order_requests import (
+    FindPurchase,
+    OrderFound,
+    OrderMissing,
+    OrderRecorded,
+    Purchase,
+    PurchaseConflict,
+    PurchaseFound,
+    PurchaseRefused,
+    ReadOrder,
+)
+from emporium.core.contracts.messages.shop_requests import (
+    KeyedConfirmation,
+    OrderResult,
+    PlaceOrder,
+    Rejection,
+    SettleOrder,
+    _ConditionalSettle,
+    _ExplainedPurchaseRefused,
+)
+from emporium.core.contracts.rules.extended import order_attributes
+from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.core.contracts.rules.plain_purchases import as_order
+from emporium.core.http.overload.passes import next_pass
+from emporium.core.http.overload.request_queue import arrival_ms
+from emporium.core.http.web import (
+    access,
+    audit,
+    documents,
+    public_keys,
+    request_ids,
+    validation,
+    web,
+)
+from emporium.core.http.web.current import header
+from emporium.core.http.web.loop_routes import async_route, queued_route
+from emporium.core.http.web.replies import Reply, encoded_reply, json_reply
+from emporium.core.http.web.web import KEY_HEADER
+from emporium.core.ops import errors
+from emporium.core.ops.coroutines import run_blocking
+from emporium.core.ops.random_ids import new_request_id
+from emporium.roles.frontend.api.bodies import fields, rejections, responses, write_requests
+from emporium.roles.frontend.api.bodies.fields import Cancellation
+from emporium.roles.frontend.api.bodies.representations import order_of
+from emporium.roles.frontend.api.bodies.response_headers import NO_STORE, write_headers
+from emporium.roles.frontend.api.routes.order_access import Viewer, has_customer_data
+from emporium.roles.frontend.api.routes.order_lists import FILTERS, OrderLister
+from emporium.roles.frontend.api.routes.purchasing import purchase_queue
+from emporium.roles.frontend.dependencies import FrontendDependencies
+from emporium.roles.frontend.routing import feature_level
+from emporium.roles.frontend.routing.order_reader import OrderReader
+from emporium.roles.frontend.routing.permits import single_permit
+from emporium.roles.frontend.routing.purchasing import PurchaseOutcome
+from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
+
+ORDER = "order"
+ROUTE = "/v1/orders"
+_CONFIRM, _CANCEL = f"{ROUTE}/<number>/confirm", f"{ROUTE}/<number>/cancel"
+FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
+_TRANSFER_CHECK_MS = 500.0  # short, because `_customer_changed` delays a successful response
+PLACED = ("201 CREATED", "200 OK")  # for a new order, and for a retry
+
+
+def shown(sale: Sale) -> dict[str, object]:
+    """The `/v1` representation of an order, with unit prices in cents."""
+    document: dict[str, object] = to_builtins(order_of(sale))
+    return document
+
+
+def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
+    """Return `outcome` if the purchase succeeded. Otherwise raises the error for its rejection,
+    such as NotFound, OutOfStock or Conflict."""
+    if isinstance(outcome, OrderRecorded):
+        return outcome
+    raise _error_of(outcome, purchase)
+
+
+def _error_of(
+    outcome: PurchaseConflict | PurchaseRefused | Rejection, request: Purchase | PlaceOrder
+) -> errors.EmporiumError:
+    key = request.request_id
+    items = (
+        [request.item] if isinstance(request, Purchase) else [each.item for each in request.lines]
+    )
+    match outcome:
+        case PurchaseConflict():
+            return errors.Conflict().settling(key)
+        case Rejection():
+            return rejections.error_of(outcome, key, items)
+        case _ExplainedPurchaseRefused(rejection=rejection):
+            return rejections.error_of(rejection, key, items)
+        case PurchaseRefused(reason=reason) if reason not in REASONS:
+            return rejections.error_of(Rejection(reason, line=0), key, items)
+        # For compatibility, the errors for rejection reasons that the first release already had
+        # (`REASONS`) omit the field `line`, which identifies the rejected order line.
+        case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
+            return errors.NotFound(f"there is no item {items[0]}").settling(key)
+        case PurchaseRefused(reason=reason):
+            return errors.OutOfStock(f"item {items[0]}: {reason.replace('_', ' ')}").settling(key)
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """Build the order and purchase routes."""
+    routes = Blueprint("orders", __name__)
+    limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
+    placements = purchase_queue(dependencies)
+    changes = placements and placements._replace(count_rejection=None)
+
+    @routes.post(ROUTE)
+    @queued_route(placements)
+    async def place_order() -> Reply:
+        started = arrival_ms(dependencies.clock)
+        access.require_buyer(limits)
+        web.parameters()
+        request_id = id_of(header(KEY_HEADER))
+        body = write_requests.batch_document(limits, "lines", *FIELDS)
+        purchase = purchase_of(request_id, body, dependencies.edition.sides)
+        has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
+        # A retry returns the existing order. A caller who knows a secret idempotency key, such as a
+        # cart's key, can therefore use this route to read the order. The routes that read an order
+        # by its key reject an invalid token, so this route does too.
+        if has_secret_key and not limits.ordering_needs_token:
+            access.reject_invalid_token(limits)
+        # A replacement requires the sell token. Otherwise a buyer could extend a hold by replacing
+        # it.
+        if replaces := "replaces" in body:
+            access.require(limits, access.SELL)
+            audit.begin_write(limits, cancels=True)
+        del body  # free it early, because thousands of requests may be waiting below
+        web.allow_purchase(limits, purchase.request_id)
+        await next_pass()
+        order, repeated, headers = await _send_order(dependencies, purchase, started)
+        public_keys.note_outcome(limits, order, repeated=repeated)
+        if replaces and not repeated and isinstance(purchase, PlaceOrder):
+            audit.note("ok", customer_changed=await _customer_changed(orders.reader, purchase))
+        encoded = documents.encode_struct(order_of(order))
+        return encoded_reply(encoded, headers, 200 if repeated else 201)
+
+    @routes.post(_CONFIRM)
+    @queued_route(changes)
+    async def confirm_order(number: str) -> Reply:
+        return await _settle_route(dependencies, number, CONFIRMED)
+
+    @routes.post(_CANCEL)
+    @queued_route(changes)
+    async def cancel_order(number: str) -> Reply:
+        return await _settle_route(dependencies, number, CANCELLED)
+
+    _add_reads(routes, dependencies, orders)
+    return routes
+
+
+def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: OrderReader) -> None:
+    limits = dependencies.limits
+
+    @routes.get("/v1/orders/<number>")
+    @async_route
+    async def get_order(number: str) -> Reply:
+        query = web.parameters("request_id", "read")
+        wanted = fields.ORDER_NUMBER.parse(number)
+        level = fields.READ.read(query)
+        if key := request_ids.given(query):
+            access.reject_invalid_token(limits)
+        async with single_permit():
+            sale = await orders.find(wanted, level)
+            if sale is None or not request_ids.may_read(limits, key, sale.request_id):
+                detail = f"order {wanted} does not exist or requires its idempotency key"
+                raise errors.NotFound(detail)
+            sale = await orders.current(sale, level)
+        viewer = Viewer.current(limits, key)
+        order = viewer.view(sale)
+        if has_customer_data(order) and not viewer.owns(sale):
+            audit.export(limits, routine=1, order=wanted)
+        return json_reply(order, 200, NO_STORE)
+
+    @routes.get("/v1/orders")
+    @async_route
+    async def list_orders() -> Reply:
+        access.require(limits, access.READ)
+        query = web.parameters("after", "read", "limit", *FILTERS)
+        after, level = fields.AFTER_ORDER.read(query), fields.READ.read(query)
+        limit, lister = fields.ORDER_LIST_LIMIT.read(query), OrderLister(orders, query)
+        async with single_permit():
+            page = await lister.oldest(after, limit, level)
+        viewer = Viewer.current(limits)
+        listed = [viewer.view(sale) for sale in page.orders]
+        of_customer = bool(query.get(fields.CUSTOMER.name))
+        audit.export_orders(limits, [order.number for order in listed], of_customer=of_customer)
+        return json_reply(responses.OrderPage(listed, page.watermark, page.next), 200, NO_STORE)
+
+    @routes.get("/v1/purchases/<request_id>")
+    @async_route
+    async def find_purchase(request_id: str) -> Reply:
+        access.reject_invalid_token(limits)
+        web.parameters()
+        wanted = fields.KEY_IN_PATH.parse(request_id)
+        found = await dependencies.reader.ask_async(ORDER, FindPurchase(wanted), LINEARIZABLE)
+        if not isinstance(found, PurchaseFound):
+            raise errors.NotServing("unexpected response from the order replica")
+        state = responses.PurchaseState(
+            wanted, found.state, found.number or UNSET, found.reason or UNSET
+        )
+        return json_reply(state, 200, NO_STORE)
+
+
+def place(
+    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
+) -> tuple[dict[str, object], bool, dict[str, str]]:
+    """Place an order from a request thread. Returns the order's `/v1` representation, whether it
+    already existed, and the response headers. Raises the errors of `Writer.purchase` and
+    `recorded`."""
+    order, repeated, headers = run_blocking(_send_order(dependencies, purchase, started))
+    return shown(order), repeated, headers
+
+
+async def _send_order(
+    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
+) -> tuple[Sale, bool, dict[str, str]]:
+    order: Sale
+    async with single_permit():
+        outcome, timings = await dependencies.writer.order_async(purchase)
+        await next_pass()
+        match outcome:
+            case OrderRecorded() if not outcome.repeated:
+                order, repeated = as_order(outcome.sale), False
+            case OrderRecorded():  # a retry, so the order's state may have changed
+                orders = OrderReader(dependencies.cluster, dependencies.reader)
+                order, repeated = await orders.current(outcome.sale), True
+            case OrderResult():
+                order, repeated = outcome.order, outcome.repeated
+            case _:
+                raise _error_of(outcome, purchase)
+    headers = write_headers(timings, dependencies.clock.now_ms() - started)
+    headers["Location"] = f"{ROUTE}/{order.number}"
+    return order, repeated, headers
+
+
+async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
+    """Whether a replacement changed the order's customer, for the audit log: "yes", "no" or
+    "unknown". The replacement has already succeeded, so a failed read must not fail the request."""
+    if not (cart.customer and (number := order_attributes(cart).replaces)):
+        return "no"
+    with suppress(errors.EmporiumError):
+        async with single_permit():
+            query = ReadOrder(number, LINEARIZABLE)
+            old = await reader.ask_async(ORDER, query, LEADER_FIRST, _TRANSFER_CHECK_MS)
+        if isinstance(old, OrderFound):
+            return "no" if order_of(old.sale).customer == cart.customer else "yes"
+    return "unknown"
+
+
+async def _settle_route(
+    dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
+) -> Reply:
+    started = arrival_ms(dependencies.clock)
+    proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
+    key = request_ids.given({})
+    change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
+    if web.has_body() and (content := web.body(web.JSON, "")):
+        known = validation.field_names(Cancellation) if state == CANCELLED else ()
+        if document := web.json_fields(content, *known):
+            required = validation.convert(document, Cancellation).if_state
+            if required is not UNSET:
+                change = _ConditionalSettle(
+                    change.request_id, change.number, state, if_state=required
+                )
+    viewer = Viewer.current(dependencies.limits, key, proof)
+    if viewer.scope < access.SELL:
+        access.reject_invalid_token(dependencies.limits)
+    await next_pass()
+    result, timings = await _settle(dependencies, viewer, change, proof)
+    await next_pass()
+    headers = write_headers(timings, dependencies.clock.now_ms() - started)
+    order = viewer.view(result.order)
+    if result.repeated:
+        audit.note("unchanged")
+        if has_customer_data(order) and not viewer.owns(result.order):
+            audit.export(dependencies.limits, routine=1, order=order.number)
+    elif viewer.scope < access.SELL:
+        audit.written_with_key(dependencies.limits)
+    headers["Emporium-Changed"] = "false" if result.repeated else "true"
+    return encoded_reply(documents.encode_struct(order), headers)
+
+
+async def _settle(
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
+) -> tuple[OrderResult, dict[str, float]]:
+    """Confirm or cancel an order, if the caller is authorized. `named` is the `request_id` query
+    parameter, which must be empty or the order's idempotency key."""
+    async with single_permit():
+        if named or viewer.scope < access.SELL:
+            change = await _authorized(dependencies, viewer, change, named)
+        try:
+            outcome, timings = await dependencies.writer.submit_async(
+                ORDER, change, change.request_id, in_turn=False
+            )
+        except errors.OutcomeUnknown:
+            outcome, timings = None, {}
+    if isinstance(outcome, OrderMissing):
+        if isinstance(change, KeyedConfirmation):
+            raise _key_error(change.number, authorized=viewer.scope >= access.SELL)
+        raise errors.NotFound(f"order {change.number} does not exist")
+    if not isinstance(outcome, OrderResult):
+        if viewer.scope < access.SELL:
+            verified = not isinstance(change, KeyedConfirmation)
+            audit.written_with_key(dependencies.limits, verified=verified)
+        detail = f"the outcome for order {change.number} is unknown; repeat the request"
+        raise errors.OutcomeUnknown(change.request_id, detail)
+    order = outcome.order
+    if order.state != change.state:
+        cause = "a sale to the store" if order.side == SELL else order.state
+        detail = f"order {order.number} is {cause} and cannot be {change.state}"
+        members: dict[str, str | int] = {"state": order.state}
+        if successor := order_attributes(order).replaced_by:
+            members["replaced_by"] = successor
+            detail += f"; it was replaced by order {successor}"
+        elif isinstance(change, _ConditionalSettle) and order.side != SELL:
+            detail = f"order {order.number} is {order.state}, not {change.if_state}"
+        raise errors.WrongOrderState(detail).with_members(**members)
+    return outcome, timings
+
+
+async def _authorized(
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
+) -> SettleOrder:
+    """Ensure that `change` applies only if the caller has presented the order's idempotency key,
+    and return the request to submit.
+
+    Where possible, a confirmation carries the key, and the catalog checks it. Otherwise the order
+    is read and checked here. Raises OrderKeyRequired, or NotFound if a token holder names the wrong
+    key. Even a token holder's key is checked, because a restored store reuses order numbers, so the
+    number alone may now identify a different order.
+    """
+    number, may_sell = change.number, viewer.scope >= access.SELL
+    keys = {named} if may_sell else set(viewer.keys)
+    if (
+        change.state == CONFIRMED
+        and len(keys) == 1
+        and feature_level.known_enabled(dependencies.cluster, KeyedConfirmation.min_level)
+    ):
+        carts_only = not (may_sell or viewer.all_keys_secret)
+        return KeyedConfirmation(
+            change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
+        )
+    # If the store is known to have lost committed orders, the read below could wrongly report "not
+    # found".
+    if dependencies.faults.lacks_orders():
+        raise errors.NotServing(ORDERS_MISSING.reason)
+    orders = OrderReader(dependencies.cluster, dependencies.reader)
+    sale = await orders.find(number, recent=True) if viewer.keys else None
+    if not may_sell and (sale is None or not viewer.owns(sale)):
+        raise _key_error(number, authorized=False)
+    if named and not (sale and request_ids.may_read(dependencies.limits, named, sale.request_id)):
+        raise _key_error(number, authorized=True)
+    return change
+
+
+def _key_error(number: int, *, authorized: bool) -> errors.EmporiumError:
+    if authorized:
+        return errors.NotFound(f"order {number} does not exist or has another idempotency key")
+    return errors.OrderKeyRequired(
+        "this route requires the sell, manage or operator token, or the idempotency key"
+        " of an order whose key is not public"
+    )
+
+
+def id_of(key: str | None) -> str:
+    """Validate an order's required `Idempotency-Key` header. Raises BadRequest."""
+    if key is None:
+        raise errors.BadRequest(KEY_HEADER, f"{KEY_HEADER} is required and {web.ID_RULE}")
+    return web.request_id(KEY_HEADER, key)
+
+
+def purchase_of(
+    request_id: str, document: dict[str, Any], allowed: tuple[str, ...]
+) -> Purchase | PlaceOrder:
+    """Parse an order's JSON body into a plain purchase or a cart. `allowed` lists the valid values
+    of `side`. Raises BadRequest."""
+    if not document.keys().isdisjoint(write_requests.CART_FIELDS):
+        return write_requests.cart(request_id, document)
+    body = validation.convert(document, fields.Purchase)
+    side = web.choice("side", body.side, allowed)
+    return Purchase(body.item, body.quantity, side, request_id, forwarded=False)

@@ -1,0 +1,36 @@
+"""The steps that the purchase routes of `/v1` and of the editions share."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.http.overload.passes import next_pass
+from emporium.core.http.web import access, public_keys
+from emporium.core.http.web.loop_routes import Queue
+from emporium.core.http.web.web import KEY_HEADER
+from emporium.roles.frontend.api.bodies.response_headers import write_headers
+from emporium.roles.frontend.dependencies import FrontendDependencies
+from emporium.roles.frontend.routing.purchasing import PurchaseOutcome
+
+
+def purchase_queue(dependencies: FrontendDependencies) -> Queue | None:
+    """The queue of every route that places orders, or None if the frontend has none. It admits only
+    callers who may order, and its rejections count as failed purchases."""
+    line, meter = dependencies.writer.line, dependencies.observer.meter
+    may_order = partial(access.may_order, dependencies.limits)
+    return Queue(line, may_order, meter.count_rejection) if line else None
+
+
+async def submit(
+    dependencies: FrontendDependencies, purchase: Purchase, started: float, *, in_turn: bool = False
+) -> tuple[PurchaseOutcome, dict[str, str]]:
+    """Submit the purchase of an edition's route, and return its outcome and the response headers.
+    `started` is when the request arrived. Raises the errors of `Writer.purchase_async`."""
+    await next_pass()
+    outcome, timings = await dependencies.writer.purchase_async(purchase, in_turn=in_turn)
+    await next_pass()
+    public_keys.note_outcome(dependencies.limits, outcome)
+    headers = write_headers(timings, dependencies.clock.now_ms() - started)
+    headers[KEY_HEADER] = purchase.request_id
+    return outcome, headers

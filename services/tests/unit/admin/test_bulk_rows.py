@@ -1,0 +1,59 @@
+"""Export, backup and restore take shortcuts through large ledgers without changing the result."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from emporium.admin.backup.store_backup import restore
+from emporium.admin.inspect import order_history
+from emporium.admin.inspect.tables import table_of
+from emporium.core.contracts.messages.events import EVENTS_LEVEL
+from emporium.core.contracts.messages.shop_requests import SettleOrder
+from emporium.core.ledger.row_pages import records_of, rows_for_new_group
+from emporium.core.ledger.sales import row_of
+from emporium.core.replication.feature_levels import levels
+from emporium.core.replication.messages import SetLevel
+from emporium.core.replication.wire import Unsupported
+from emporium.editions import find_edition
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from tests.support.in_memory.catalog_data import sales_of
+from tests.support.in_memory.store_history import History, data_files, key, write_disks
+from tests.support.large_store import large_backup
+
+
+@pytest.mark.parametrize("sales", [1, 2, 5])
+def test_export_omits_a_sale_that_a_later_event_cancelled(sales, tmp_path, monkeypatch):
+    """The sales end inside a page or at its end, and events follow."""
+    monkeypatch.setattr(order_history, "_PAGE_ROWS", 2)
+    history, folder = History(levels.BASE), StoreFolder(tmp_path)
+    for number in range(sales):
+        history.buy(number)
+    history.apply(SetLevel(EVENTS_LEVEL))
+    history.apply(history.submit(SettleOrder(key("cancel"), 1, "cancelled")))
+    history.buy("event")
+    write_disks(folder, {"order-0": history.order})
+    _, texts = table_of(folder, "order-0", find_edition("bookstore"))
+    numbers = [int(line.partition(",")[0]) for line in "".join(texts).splitlines()[1:]]
+    assert numbers == list(range(2, sales + 2))
+
+
+@pytest.mark.parametrize("read", [records_of, rows_for_new_group])
+@pytest.mark.parametrize("change", [('"buy"', '"rent"'), ("]", ",7]")])
+def test_one_row_of_a_newer_release_fails_its_page(read, change):
+    """It has an unknown side or an extra field."""
+    first, second = (row_of(3, sale) for sale in sales_of(2))
+    with pytest.raises(Unsupported):
+        read([first, second.replace(*change)])
+
+
+@pytest.mark.parametrize("fields", [{"ledger_length": 2}, {"ledger_length": 4}, {"epoch": "1"}])
+def test_restore_rejects_a_wrong_row_count_or_field_type(fields, tmp_path):
+    """Nothing is placed."""
+    backup, folder = large_backup(3), StoreFolder(tmp_path)
+    backup = replace(backup, catalog=replace(backup.catalog, **fields))
+    with pytest.raises(LocalError):
+        restore(folder, backup, {}, lambda _: None)
+    assert not data_files(folder)
