@@ -1,1 +1,0 @@
-"""Support for programs written against earlier releases."""
