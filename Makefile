@@ -360,7 +360,7 @@ include images/images.mk charts/chart.mk k8s-tests/cluster/cluster.mk k8s-tests/
 
 $(LOCAL_READY): requirements/local.txt
 $(READY): requirements/dev.txt
-$(LOCAL_READY) $(READY):
+$(LOCAL_READY) $(READY): pyproject.toml
 	@python=""; \
 	for candidate in $(CANDIDATES); do \
 	  if "$$candidate" -c "$(GOOD_ENOUGH)" >/dev/null 2>&1; then python="$$candidate"; break; fi; \

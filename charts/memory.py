@@ -151,7 +151,7 @@ class Trial:
     def _archive(self) -> None:
         catalog = self.launcher.plan.of("catalog")
         command = [*self._containers.enter("archive"), sys.executable, "-m"]
-        command += ["emporium.admin.archive.program", str(self._folder.root / "archive")]
+        command += ["emporium.admin._archiver", str(self._folder.root / "archive")]
         command += ["--catalog", ",".join(each.address for each in catalog)]
         command += ["--token-file", str(self._folder.token_files["operator"])]
         with subprocess.Popen(command) as archiver:
@@ -170,7 +170,7 @@ class Trial:
         """The catalog's init container."""
         root, peer = self._folder.root, self.launcher.plan.endpoint("catalog-1").health_address
         store = ("--catalog", peer, "--edition", "bookstore", "--price-decimals", "2")
-        program = "emporium.admin.archive.restore_replica"
+        program = "emporium.admin._restore_replica"
         self._run("catalog-0", "-m", program, root / "archive", "--data", root / "new", *store)
 
     def _run(self, container: str, *arguments: str | Path) -> None:

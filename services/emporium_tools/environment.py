@@ -19,6 +19,7 @@ from typing import Final
 
 LOCAL, DEV = "installed-local", "installed"
 LOCKS: Final = {LOCAL: Path("requirements/local.txt"), DEV: Path("requirements/dev.txt")}
+PROJECT: Final = Path("pyproject.toml")  # an installation keeps a copy of its entry points
 MUTEX: Final = Path("build/venv.lock")
 
 
@@ -29,7 +30,8 @@ def packages(stamp_name: str) -> set[str]:
 
 def is_current(stamp: Path) -> bool:
     """Whether make considers the stamp up to date."""
-    return stamp.exists() and stamp.stat().st_mtime >= LOCKS[stamp.name].stat().st_mtime
+    changed = max(path.stat().st_mtime for path in (LOCKS[stamp.name], PROJECT))
+    return stamp.exists() and stamp.stat().st_mtime >= changed
 
 
 def install(stamp: Path, mutex: int) -> None:

@@ -11,14 +11,14 @@ import sys
 import time
 from pathlib import Path
 
-from emporium.ops.config import _token_files
+from emporium.core.ops.config import token_files
 
 source, directory = map(Path, sys.argv[1:3])
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # process 1 has no default handler
 while True:
-    name, tokens = "operator-token", _token_files.read_tokens(source)
-    if hasattr(_token_files, "archive_token") and "--copy" not in sys.argv:
-        name, tokens = "archive-token", [_token_files.archive_token(each) for each in tokens]
+    name, tokens = "operator-token", token_files.read_tokens(source)
+    if hasattr(token_files, "archive_token") and "--copy" not in sys.argv:
+        name, tokens = "archive-token", [token_files.archive_token(each) for each in tokens]
     (directory / ".next").write_text("\n".join(tokens), "utf-8")
     (directory / ".next").replace(directory / name)
     time.sleep(1)

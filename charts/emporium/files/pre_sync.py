@@ -72,7 +72,7 @@ def main() -> None:
         if "NEEDS_CA" in os.environ and not TOKEN.with_name("https-ca.crt").exists():
             sys.exit("The store's CA does not exist yet. Change TLS and sizes in separate syncs.")
         print("Removing voters. If this fails, first repair or upgrade the store at its old size.")
-        runpy.run_module("emporium.client.voters", run_name="__main__")
+        runpy.run_module("emporium.admin.voters", run_name="__main__")
     else:
         print("No group shrinks.")
 

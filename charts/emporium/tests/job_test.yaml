@@ -33,7 +33,7 @@ tests:
     asserts:
       - equal:
           path: spec.template.spec.containers[0].command
-          value: [python3, -m, emporium.client.customer_job, sweep, --p, "0,0.5"]
+          value: [python3, -m, emporium.lab.workload.customer_job, sweep, --p, "0,0.5"]
       - equal:
           path: spec.template.spec.automountServiceAccountToken
           value: false
@@ -51,7 +51,7 @@ tests:
     asserts:
       - equal:
           path: spec.template.spec.containers[0].command
-          value: [python3, -m, emporium.client.job, "1-13", --repeats, "5"]
+          value: [python3, -m, emporium.lab.scenarios.job, "1-13", --repeats, "5"]
   - it: its own node selector takes the place of the one for all
     set:
       nodeSelector:

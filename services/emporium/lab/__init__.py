@@ -1,1 +1,1 @@
-"""The test and teaching harness. Only `emporium.cli` and `emporium.compat` import it."""
+"""The test and teaching harness. Only `emporium.cli` imports it."""

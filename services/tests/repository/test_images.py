@@ -33,10 +33,11 @@ TEXT: Final = (ROOT / source.DOCKERFILE).read_text("utf-8")
 STEP: Final = re.compile(r"(?m)^([A-Z]+) ((?:.*\\\n)*.*)")
 """A step of a Dockerfile: its verb and its text, over all its lines."""
 CLIENT_PROGRAMS: Final = (
-    "admin.archive.program",
-    "admin.archive.restore_replica",
+    "admin._archiver",
+    "admin._restore_replica",
     "admin.backup_job",
     "admin.smoke",
+    "admin.upgrade",
     "admin.voters",
     "lab.cluster.fault_injection",
     "lab.scenarios.job",
@@ -76,7 +77,6 @@ def needed(role: str) -> set[str]:
     else:
         open_ones = ["emporium.http.serve", STARTER, f"emporium.roles.{role}.wsgi"]
         open_ones += [name for name in modules if name.endswith(f".routes_{role}")]
-    open_ones.append("emporium.compat.importer")
     found: set[str] = set()
     while open_ones:
         name = open_ones.pop()

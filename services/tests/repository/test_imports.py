@@ -7,9 +7,6 @@ import sys
 
 import pytest
 
-from emporium.compat.aliases import MODULES
-from emporium.compat.renames import NAMES
-from emporium.compat.roots import current_path, is_released
 from emporium.core.contracts.messages.events import Part
 from emporium.core.replication.wire import Record
 from tests.support import repository
@@ -18,19 +15,9 @@ from tests.support.repository import modules, package_modules, refuse, shown
 ROLES = ("catalog", "order", "cache", "frontend")
 ENTRY_POINTS = re.compile(
     r"(.*\.)?(__init__|__main__|conftest|wsgi)|.*\.test_[a-z0-9_]+"
-    r"|emporium\._cli\.commands\.[\w.]+"  # loaded by name from the command table
-    rf"|emporium\._roles\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
+    r"|emporium\.cli\.commands\.[\w.]+"  # loaded by name from the command table
+    rf"|emporium\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
-# These programs also run against earlier releases, or test the released paths.
-USE_RELEASED_PATHS = {
-    "charts/emporium/files/archive_token.py",
-    "services/emporium/admin/backup/in_pod.py",
-    "services/tests/fixtures/record_layouts.py",
-    "services/tests/integration/programs/first_release.py",
-    "services/tests/support/processes/route_transcript.py",
-    "services/tests/surface/probe.py",
-    "services/tests/unit/core/http/test_dispatcher.py",
-}
 
 
 def test_no_module_imports_itself_by_a_detour() -> None:
@@ -55,22 +42,8 @@ def test_no_module_imports_itself_by_a_detour() -> None:
 def test_no_file_is_dead() -> None:
     """Every module of the package is imported, named where programs are started, or starts."""
     imported = {found.module for module in modules() for found in module.imports()}
-    imported |= {
-        f"emporium.{name}"
-        for targets in MODULES.values()
-        for name in targets
-        if name.startswith("compat.")
-    }
-    imported |= {
-        f"emporium.{name.partition(':')[0]}"
-        for renames in NAMES.values()
-        for name in renames.values()
-        if name.startswith("compat.")
-    }
     places = [text for path, text in repository.texts() if starts_programs(path.name, path.suffix)]
     imported |= {name for text in places for name in re.findall(r"emporium(?:\.\w+)+", text)}
-    paths = (name.removeprefix("emporium.") for name in imported)
-    imported |= {f"emporium.{current_path(path)}" for path in paths if is_released(path)}
     refuse(
         (
             shown(module.path)
@@ -81,21 +54,6 @@ def test_no_file_is_dead() -> None:
         ),
         "Nobody imports or starts these files; use or remove them:",
     )
-
-
-@pytest.mark.acceptance
-def test_our_code_imports_only_current_paths():
-    current = {module.name for module in package_modules()}
-    found = set()
-    for module in modules():
-        for node in ast.walk(module.tree):
-            if isinstance(node, ast.ImportFrom):
-                names = [node.module or ""]
-            else:
-                names = [each.name for each in node.names] if isinstance(node, ast.Import) else []
-            if any(name.split(".")[0] == "emporium" and name not in current for name in names):
-                found.add(shown(module.path))
-    assert found == USE_RELEASED_PATHS
 
 
 def starts_programs(name: str, suffix: str) -> bool:

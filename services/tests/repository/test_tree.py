@@ -3,10 +3,18 @@
 import re
 from collections import Counter
 
-from tests.support.repository import PACKAGE, SERVICES, modules, package_modules, refuse, shown
+from tests.support.repository import (
+    PACKAGE,
+    SERVICES,
+    modules,
+    package_modules,
+    refuse,
+    shown,
+    texts,
+)
 
 MAX_MODULES = 30
-ROOTS = ("roles", "core", "_tools", "lab", "cli", "compat")
+PROGRAM = re.compile(rf"""-m["',\s]+({PACKAGE}\b(?:\.\w+)*)""")
 
 
 def test_no_directory_has_more_than_30_modules():
@@ -15,11 +23,17 @@ def test_no_directory_has_more_than_30_modules():
     refuse(crowded, "Sort these directories into subpackages by subject:")
 
 
-def test_paths_below_a_root_have_no_leading_underscore():
-    below_a_root = re.compile(rf"{PACKAGE}\.({'|'.join(ROOTS)})\b.*\._(?!_)")
+def test_every_program_that_is_started_or_documented_is_a_file():
+    names = {module.name for module in package_modules() if module.file != "__init__.py"}
     refuse(
-        (shown(module.path) for module in package_modules() if below_a_root.match(module.name)),
-        "The root already makes these private:",
+        (
+            f"{shown(path)}: {name}"
+            for path, text in texts()
+            if path.name != "CHANGELOG.md"
+            for name in PROGRAM.findall(text)
+            if not {name, f"{name}.__main__"} & names
+        ),
+        "No such program:",
     )
 
 

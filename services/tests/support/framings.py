@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import itertools
 import random
 
 from gunicorn.http.errors import ParseException
 from gunicorn.http.parser import RequestParser
 
-from emporium.compat.malformed import parse_head
-from emporium.compat.request_buffer import BufferState, RequestBuffer
-from emporium.core.http.server.malformed import RequestRefused
 from emporium.core.ops.config.settings import read
 from emporium.http import serve
 from tests.support.in_memory.loop_server import Server
@@ -154,19 +150,6 @@ def served(server: Server, data: bytes, cuts: list[int] | None = None) -> tuple[
     client.settle()
     client.abort()
     return (server.app.requests[0][1], end) if server.app.requests else None
-
-
-def gathered(data: bytes, cuts: list[int] | None = None) -> tuple[bytes, int] | None:
-    """Like `served`, for the deprecated worker."""
-    buffered = RequestBuffer(lambda head: parse_head(CFG, CLIENT, head), LONGEST_BODY)
-    places = [0, *sorted(cuts or []), len(data)]
-    with contextlib.suppress(RequestRefused):
-        for start, end in itertools.pairwise(places):
-            buffered.data += data[start:end]
-            if buffered.look() is BufferState.WHOLE:
-                left = len(buffered.data) + len(data) - end
-                return bytes(buffered.body), len(data) - left
-    return None
 
 
 def parsed(data: bytes) -> tuple[bytes, int] | None:

@@ -101,11 +101,11 @@ class Module:
 
     @property
     def part(self) -> str:
-        """The part of the package, such as replication, catalog or _lab; empty outside of it."""
+        """The part of the package, such as replication, catalog or lab; empty outside of it."""
         package, *below = self.name.split(".")
         if package != PACKAGE or not below:
             return ""
-        return below[1] if below[0] in {"core", "roles", "_tools"} and below[1:] else below[0]
+        return below[1] if below[0] in {"core", "roles"} and below[1:] else below[0]
 
     @property
     def file(self) -> str:

@@ -1,6 +1,3 @@
-{{/* Jobs and hooks run the released module paths (emporium.client.voters and so on), which current
-images resolve through an alias table. This keeps the chart working with a pinned older image. */}}
-
 {{/* The spec of a client's pod, but for what it runs; `token`: may it ask the API server?
 `nodeSelector`: where it runs, if not where every pod may. The container's `ephemeral-storage` limit
 also bounds the report. */}}
@@ -42,7 +39,7 @@ containers:
 {{- define "emporium.jobSpec" -}}
 {{- $v := .Values -}}
 {{- $scenarios := eq $v.client.job.run "scenarios" -}}
-{{- $program := ternary (list "emporium.client.job") (list "emporium.client.customer_job" $v.client.job.run) $scenarios -}}
+{{- $program := ternary (list "emporium.lab.scenarios.job") (list "emporium.lab.workload.customer_job" $v.client.job.run) $scenarios -}}
 {{- $command := concat (list "python3" "-m") $program ($v.client.job.args | default list) -}}
 {{- $job := dict "root" . "role" "client" "token" $scenarios "command" $command "nodeSelector" $v.client.job.nodeSelector -}}
 backoffLimit: 0

@@ -1,6 +1,6 @@
 {{- include "emporium.applyDefaults" . -}}
 {{- if .Values.client.smoke.enabled }}
-{{- $smoke := dict "root" . "role" "client" "token" false "checksArchive" .Values.archive.url "command" (list "python3" "-m" "emporium.client.smoke" "--seconds" (toString (int .Values.client.smoke.deadlineSeconds))) }}
+{{- $smoke := dict "root" . "role" "client" "token" false "checksArchive" .Values.archive.url "command" (list "python3" "-m" "emporium.admin.smoke" "--seconds" (toString (int .Values.client.smoke.deadlineSeconds))) }}
 # `helm test`: the store can sell, no problem blocks a rollout, and items can be read. It buys nothing.
 # The pod stays until the next test, because Helm 3 applies `hook-succeeded` before `--logs`.
 apiVersion: v1

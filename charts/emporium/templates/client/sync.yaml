@@ -96,7 +96,7 @@ automountServiceAccountToken: false
 {{ include "emporium.syncJob" (dict "root" . "phase" "pre" "wave" -3 "spec" $spec "pod" $pod) }}
 ---
 # Precedes the finalize Job. It retries, because `kubectl apply` runs it during the rollout.
-{{- $command = concat (list "python3" "-m" "emporium.client.voters") $groups }}
+{{- $command = concat (list "python3" "-m" "emporium.admin.voters") $groups }}
 {{- $pod = include "emporium.clientPod" (dict "root" . "role" "client" "command" $command) | fromYaml }}
 {{- $spec = dict "backoffLimit" 4 "activeDeadlineSeconds" 1800 "ttlSecondsAfterFinished" 120 }}
 {{ include "emporium.syncJob" (dict "root" . "phase" "post" "wave" 0 "spec" $spec "pod" $pod) }}

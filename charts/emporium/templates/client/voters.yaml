@@ -21,7 +21,7 @@ number of replicas, a Job makes the voters match: before pods go, or after pods 
 {{- end }}
 {{- range $hook, $groups := dict "pre-upgrade" $before "post-upgrade" $after }}
 {{- if $groups }}
-{{- $job := dict "root" $ "role" "client" "token" false "beforeRollout" (eq $hook "pre-upgrade") "command" (concat (list "python3" "-m" "emporium.client.voters") $groups) }}
+{{- $job := dict "root" $ "role" "client" "token" false "beforeRollout" (eq $hook "pre-upgrade") "command" (concat (list "python3" "-m" "emporium.admin.voters") $groups) }}
 ---
 apiVersion: batch/v1
 kind: Job

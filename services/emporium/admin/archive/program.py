@@ -208,9 +208,11 @@ def run(given: argparse.Namespace, report: Report) -> int:
     return 0
 
 
-if __name__ == "__main__":
-    add_arguments(_parser := argparse.ArgumentParser(prog="archiver"))
+def main() -> None:
+    """Archive as the command line says, until a signal arrives."""
+    parser = argparse.ArgumentParser(prog="archiver")
+    add_arguments(parser)
     try:
-        run(_parser.parse_args(), lambda line: print(line, file=sys.stderr, flush=True))
-    except LocalError as _error:
-        sys.exit(str(_error))
+        run(parser.parse_args(), lambda line: print(line, file=sys.stderr, flush=True))
+    except LocalError as error:
+        sys.exit(str(error))

@@ -1,5 +1,6 @@
 """The program that `emporium pods` runs inside a replica's pod. Its source is passed to
-`python3 -c`, so the image does not need to include it.
+`python3 -c`, so the image does not need to include it. During a rollout the pod runs another
+release than the sender, so only `place` imports from the pod's package.
 
     copy     write the journals as a tar to standard output, even while the replica runs
     backup   the same, without the quarantined journals that the live journal has caught up with
@@ -10,8 +11,6 @@
     delete   delete the backup or quarantined journal with a given name
     wait     keep the volume mounted until a signal arrives
 """
-
-# mypy: disable-error-code="import-not-found"
 
 from __future__ import annotations
 
@@ -29,30 +28,15 @@ from typing import BinaryIO
 
 from emporium.admin.inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
 
-# Import only module paths that earlier releases also have, because the pod may run an older release
-# than the `emporium pods` command that sends this program.
-try:
-    from emporium.contracts.ledger import keys_of_rows
-    from emporium.ops.errors import DataFolderInUse, JournalError
-    from emporium.ops.files import JOURNAL
-    from emporium.storage.journal import HIGH_WATER_MARK
-    from emporium.storage.journal_failures import POISONED
-    from emporium.storage.restore import place_restore
-except ImportError as error:
-    sys.exit(
-        f"the pod's release is too old for this command ({error}); upgrade it first, or use"
-        " that release's `emporium pods`"
-    )
-
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
-_DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
-_PRIVATE = "private"  # `PRIVATE_FILE`, which older images lack
-_CONFLICT = "conflict"  # `CONFLICT`, which older images lack
-# The file with proofs of committed rows; older images lack its constant too.
-_PROOFS = "missing-rows"
-_NOTES = (POISONED, _CONFLICT, _DECIMALS, _PROOFS)
-COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", *_NOTES)
+JOURNAL = "journal.sqlite"
+POISONED = "poisoned"
+_DECIMALS = "price-decimals"
+_PRIVATE = "private"
+_CONFLICT = "conflict"
+_NOTES = (POISONED, _CONFLICT, _DECIMALS, "missing-rows")
+COPIED = ("mark", "high-water-mark", JOURNAL, f"{JOURNAL}-wal", *_NOTES)
 """The files to copy, in order. `mark` is the durability marker of a journal that is not migrated
 yet."""
 
@@ -170,11 +154,32 @@ def _delete(folder: Path, name: str) -> None:
         old.group and ((path / _CONFLICT).exists() or not _has_overtaken(live, old))
         for old in counted
     ):
-        raise JournalError(
+        raise PermissionError(
             f"{name} may have orders that the replica lacks; wait until it has caught up, or check"
             " with `emporium pods pull` and `emporium verify`"
         )
     shutil.rmtree(path)
+
+
+def _place(folder: Path) -> None:
+    try:
+        from emporium.core.ledger.sales import keys_of_rows  # noqa: PLC0415
+        from emporium.core.ops.errors import DataFolderInUse, JournalError  # noqa: PLC0415
+        from emporium.core.storage.restore import place_restore  # noqa: PLC0415
+    except ImportError as error:
+        sys.exit(
+            f"the pod runs another release than this command ({error}); use that release's"
+            " `emporium pods`"
+        )
+    lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
+    try:
+        print(*place_restore([folder], lines, keys_of_rows))
+    except (DataFolderInUse, JournalError) as error:
+        sys.exit(f"{type(error).__name__}: {error}")
+    # Remove the old store's recorded settings. The caller has checked that the new state matches
+    # the pods' settings, and the replica records those when it starts.
+    (folder / _DECIMALS).unlink(missing_ok=True)
+    (folder / _PRIVATE).unlink(missing_ok=True)
 
 
 def main(arguments: list[str]) -> int:
@@ -186,12 +191,7 @@ def main(arguments: list[str]) -> int:
             case ["copy" | "backup" as command]:
                 copy(folder, sys.stdout.buffer, overtaken=command == "copy")
             case ["place"]:
-                lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
-                print(*place_restore([folder], lines, keys_of_rows))
-                # Remove the old store's recorded settings. The caller has checked that the new
-                # state matches the pods' settings, and the replica records those when it starts.
-                (folder / _DECIMALS).unlink(missing_ok=True)
-                (folder / _PRIVATE).unlink(missing_ok=True)
+                _place(folder)
             case ["newest" | "read", *names]:
                 found = _backups(folder)
                 with (_named(names[0], found) if names else found[-1]).open("rb") as file:
@@ -209,7 +209,7 @@ def main(arguments: list[str]) -> int:
                 usage = "copy | backup | place | newest | read NAME | list | delete NAME | wait"
                 print(f"usage: {usage}", file=sys.stderr)
                 return 2
-    except (OSError, sqlite3.Error, DataFolderInUse, JournalError) as error:
+    except (OSError, sqlite3.Error) as error:
         print(f"{type(error).__name__}: {error}", file=sys.stderr)
         return 1
     return 0

@@ -469,6 +469,7 @@ def _orders_up_to(row: str) -> int:
 
 
 def checked_edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
+    """The name of a backup's edition. Raises LocalError if this installation lacks it."""
     try:
         return find_edition(str(name), preset.get("like", ""), preset.get("dialect") or COURSE).name
     except EditionError as error:

@@ -44,6 +44,7 @@ class Version(NamedTuple):
 
     @property
     def supply(self) -> int:
+        """The item's supply, which sales and cancellations do not change."""
         return supply_of(self.item.stock, self.ordered, deducted(self.item))
 
 
@@ -60,6 +61,7 @@ class StoreItems:
         self.on_read: Callable[[int, int], None] = lambda _done, _total: None
 
     def all(self) -> dict[str, ReadItem]:
+        """Every item of the store, by id."""
         return {each.item: each for each in self._client.items()}
 
     def related(self, change: Fields) -> dict[str, ReadItem]:
@@ -113,6 +115,7 @@ class StoreItems:
         return None if units is None else units + deducted(item)
 
     def versions(self, names: list[str]) -> dict[str, Version]:
+        """The versions of these items, by id."""
         found = {}
         for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
             item = item_from(entry["item"])

@@ -69,6 +69,7 @@ class History:
 
     @property
     def is_quarantined(self) -> bool:
+        """Whether the log is in a quarantined journal."""
         return "/" in self.log.name
 
     def is_in(self, state: ReplayedState) -> bool:
@@ -126,6 +127,7 @@ def conflict_in(histories: Sequence[History], replicas: Sequence[str]) -> str:
 
 
 def listed(histories: Iterable[History]) -> str:
+    """Name each history with its number of orders."""
     return ", ".join(f"{each.log.name} ({plural(each.orders, 'order')})" for each in histories)
 
 

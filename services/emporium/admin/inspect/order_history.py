@@ -89,6 +89,7 @@ class OrderHistory:
                         self._states[number] = _STATES.index(EXPIRED)
 
     def attributes_in_use(self) -> list[Attribute]:
+        """The extended attributes that at least one order has."""
         return [each for each in EXTENDED_ORDER_ATTRIBUTES if each.name in self._set]
 
     def times(self, order: Order) -> list[str]:

@@ -47,6 +47,7 @@ class Outline(NamedTuple):
 
 
 def outline(directory: Path, connect: Connect) -> Outline:
+    """Summarize the journal in `directory`."""
     try:
         with contextlib.closing(connect(directory / "journal.sqlite")) as connection:
             group, last_index, rows, entry = connection.execute(_OUTLINE).fetchone()

@@ -22,6 +22,7 @@ def outdated(groups: Mapping[str, str], superseded: set[str]) -> set[str]:
 
 
 def outdated_text(names: Iterable[str]) -> str:
+    """Say that these replicas have superseded data."""
     return f"the data of {', '.join(sorted(names))} predates a restore or force-new"
 
 

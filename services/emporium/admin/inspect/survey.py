@@ -76,6 +76,7 @@ def survey_group(
 
 
 def is_pulled(folder: StoreFolder) -> bool:
+    """Whether `emporium pods pull` made this directory."""
     return PULLED in (read_json(folder.store_file) or {})
 
 

@@ -20,8 +20,7 @@ from flask import Blueprint
 
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.edition import Edition
-from emporium.http import web
-from emporium.ops import errors
+from emporium.contracts.responses import NotFound, answer
 
 
 class Garden(Edition):
@@ -38,8 +37,8 @@ class Garden(Edition):
         def plant(name):
             found = dependencies.reader.item(name).answer
             if found is None:
-                raise errors.NotFound("no such plant")
-            return web.answer({"plant": found.value.view.title, "left": found.value.view.stock})
+                raise NotFound("no such plant")
+            return answer({"plant": found.value.view.title, "left": found.value.view.stock})
 
         return routes
 

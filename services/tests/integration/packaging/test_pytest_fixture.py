@@ -163,8 +163,8 @@ def test_other_test_runs_import_neither_server_nor_client(tmp_path):
     code = """
 import sys
 def test():
-    ours = {name for name in sys.modules if name.startswith("emporium.") and ".compat" not in name}
-    assert ours == {"emporium._tools", "emporium.testing", "emporium.testing.plugin"}
+    ours = {name for name in sys.modules if name.startswith("emporium.")}
+    assert ours == {"emporium.testing", "emporium.testing.plugin"}
     assert not {"requests", "msgspec", "flask", "psutil"} & sys.modules.keys()
 """
     assert_passes(start_pytest(tmp_path, code))

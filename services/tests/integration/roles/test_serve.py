@@ -401,30 +401,6 @@ def test_start_up_asserts_one_worker() -> None:
     serve.check(server.cfg)
 
 
-def test_the_deprecated_threaded_worker_still_serves(tmp_path: Path) -> None:
-    """It answers in gunicorn's request threads, and stops cleanly at SIGTERM."""
-    with served(tmp_path, "catalog", STUB_THREADED="1") as replica:
-        replica.worker()
-        with closing(replica.connect()) as connection:
-            for body in (b"first", b"second"):
-                connection.request("POST", "/echo", body=body)
-                response = connection.getresponse()
-                assert (response.read(), response.getheader("Connection")) == (body, "keep-alive")
-        replica.get("/transfer")
-        replica.process.terminate()
-        assert replica.wait() == 0
-
-
-@pytest.mark.parametrize("variant", ["with uvicorn", "without uvicorn"])
-def test_a_released_subclass_of_the_worker_still_serves(tmp_path, variant):
-    """The images have no uvicorn."""
-    with served(tmp_path, "catalog", STUB_SUBCLASS=variant) as replica:
-        replica.worker()
-        with closing(replica.connect()) as connection:
-            connection.request("POST", "/echo", body=b"hello")
-            assert connection.getresponse().read() == b"hello"
-
-
 def test_sigint_stops_a_worker_with_an_open_request_without_a_traceback(tmp_path: Path) -> None:
     """The client's connection closes without a response."""
     with served(tmp_path, "catalog") as replica:

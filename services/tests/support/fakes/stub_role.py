@@ -2,13 +2,11 @@
 
 `python -m tests.support.fakes.stub_role ROLE` serves it as `emporium.http.serve` would serve the
 real one. STUB_FAILS names an error with which it can't be built; STUB_DRAIN_MS, STUB_ARRIVAL_MS,
-STUB_TAKING_MS and STUB_CLOSING_MS change what takes seconds. STUB_THREADED selects the deprecated
-worker.
+STUB_TAKING_MS and STUB_CLOSING_MS change what takes seconds.
 """
 
 from __future__ import annotations
 
-import importlib
 import os
 import sys
 import threading
@@ -22,7 +20,6 @@ from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.http.process import asgi_worker
 from emporium.core.http.server.connection_table import Timeouts
 from emporium.core.ops import errors
-from emporium.core.ops.coroutines import run_blocking
 from emporium.core.ops.lifecycle import PROCESS, leave_at_once
 from emporium.core.ops.telemetry import logs
 from emporium.http import serve
@@ -96,19 +93,6 @@ def hoard() -> None:
         os.close(each)
 
 
-class ReleasedSubclass(importlib.import_module("emporium.http.asgi_worker").AsgiWorker):
-    """Uses what `AsgiWorker` inherited from uvicorn's worker in 0.2.0 and 0.3.0."""
-
-    CONFIG_KWARGS = asgi_worker.AsgiWorker.CONFIG_KWARGS | {"root_path": "/shop"}
-
-    def run(self):
-        self.config.timeout_keep_alive += 1
-        assert self.config.timeout_keep_alive == self.cfg.keepalive + 1
-        assert self.config.root_path == "/shop"
-        run_blocking(self.callback_notify())
-        super().run()
-
-
 def main() -> int:
     """Serve the stub in the place of the role that the arguments name."""
     module: Any = types.ModuleType(serve.STARTER)
@@ -120,12 +104,6 @@ def main() -> int:
         response_ms=float(os.environ.get("STUB_TAKING_MS", "15000")),
         closing_ms=float(os.environ.get("STUB_CLOSING_MS", "2000")),
     )
-    if os.environ.get("STUB_THREADED"):
-        serve.AsgiWorker = importlib.import_module("emporium.http.worker").EmporiumWorker
-    if variant := os.environ.get("STUB_SUBCLASS"):
-        if variant == "without uvicorn":
-            sys.modules["uvicorn"] = None
-        serve.AsgiWorker = ReleasedSubclass
     return serve.main(sys.argv[1:], dict(os.environ))
 
 

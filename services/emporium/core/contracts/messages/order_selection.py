@@ -19,6 +19,7 @@ class OrderFilter(Part, frozen=True):
     state: str = ""
 
     def matches(self, order: Order) -> bool:
+        """Whether the order passes every filter."""
         return (
             self.customer in ("", order.customer)
             and self.state in ("", order.state)

@@ -40,10 +40,12 @@ class Item:
 
     @property
     def uses(self) -> Counter[str]:
+        """The units of other items that one unit of this item needs."""
         return Counter(self["uses"] or {})
 
     @property
     def is_room(self) -> bool:
+        """Whether the item has a capacity."""
         return self["capacity"] not in {None, NO_OWN_LIMIT}
 
     @property
@@ -64,6 +66,7 @@ class Item:
         return bool(self["on_sale"]) and not self.has_ended(now)
 
     def is_open(self, now: str) -> bool:
+        """Whether the item can be bought at `now`."""
         return self.sells(now) and (self["sale_starts_at"] or "") <= now
 
 

@@ -162,6 +162,8 @@ class _Number(Kind):
 
 
 class TimeKind(Kind):
+    """A time, stored as milliseconds since 1970. Zero means none."""
+
     _rule = (
         "must be an RFC 3339 time with seconds and an offset, in the years 1970 to 9998, such as"
         " 2030-05-04T10:00:00+02:00"
@@ -173,9 +175,11 @@ class TimeKind(Kind):
     hint = ", such as 2030-05-04T10:00:00+02:00; empty for none"
 
     def to_json(self, value: int) -> str | None:
+        """Format the time as in RFC 3339."""
         return time_text(value) if value else None
 
     def from_json(self, value: str | None) -> int:
+        """Parse an RFC 3339 time."""
         if value is None:
             return 0
         with suppress(msgspec.ValidationError, UnicodeEncodeError):
@@ -185,13 +189,16 @@ class TimeKind(Kind):
         raise ValueError(self._rule)
 
     def parse(self, text: str) -> int:
+        """Parse a typed time, which may omit its seconds."""
         with_seconds = re.sub(r"([T ]\d\d:\d\d)(?=[Z+-])", r"\1:00", text)
         return self.from_json(with_seconds or None)
 
     def cell(self, value: int) -> str:
+        """The time for a CSV file, or an empty cell."""
         return self.to_json(value) or ""
 
     def shown(self, value: int) -> str:
+        """The time for a terminal, without zero milliseconds."""
         return self.cell(value).replace(".000Z", "Z") or "-"
 
 

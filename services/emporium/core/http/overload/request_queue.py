@@ -255,6 +255,7 @@ class Line:
         return request.line is not None
 
     def rejection(self, reason: str, count: int = 1) -> Overloaded:
+        """Count `count` rejected requests, and return their error."""
         REQUEST_LOAD.refuse(reason, count)
         return Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
 

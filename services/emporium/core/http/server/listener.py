@@ -50,6 +50,7 @@ class Listener:
         self._socket.close()
 
     def discard_backlog(self) -> None:
+        """Close the connections that wait to be accepted."""
         with contextlib.suppress(OSError):
             for _ in range(descriptors.USEFUL):  # more than the backlog holds
                 self._socket.accept()[0].close()

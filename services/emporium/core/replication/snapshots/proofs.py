@@ -71,6 +71,7 @@ class Proofs:
         self.known = tuple(sorted(latest.values(), key=_rank)[:MAX_PROOFS])
 
     def discard(self, is_obsolete: Callable[[RowProof], bool]) -> None:
+        """Forget the known proofs that are obsolete."""
         self.known = tuple([each for each in self.known if not is_obsolete(each)])
 
     def is_abandoned(self, proof: RowProof) -> bool:

@@ -66,6 +66,7 @@ def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
 
 @contextmanager
 def https_settings() -> Iterator[dict[str, str]]:
+    """Yield the settings for HTTPS with a temporary certificate."""
     with tempfile.TemporaryDirectory() as folder:
         certificate, key = f"{folder}/https.crt", f"{folder}/https.key"
         command = ["openssl", *_REQUEST.split(), "-out", certificate, "-keyout", key]

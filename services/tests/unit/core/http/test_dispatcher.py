@@ -1,12 +1,10 @@
 """How the worker shares its event loop between requests, and what it does after a pause."""
 
-from uvicorn import Config
-
 from emporium.core.http.overload.lanes import COST_BUDGET
 from emporium.core.http.server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
 from emporium.core.http.web.loop_routes import LOOP_ROUTES
 from emporium.core.http.web.replies import Reply
-from tests.support.in_memory.loop_server import Echo, Server
+from tests.support.in_memory.loop_server import Server
 
 GET = b"GET / HTTP/1.1\r\n\r\n"
 
@@ -90,19 +88,3 @@ def test_a_header_with_a_line_break_is_not_sent():
         response = server.ask(GET)
         assert response.status == 500
         assert "Set-Cookie" not in response.headers
-
-
-def test_the_released_asgi_classes_serve_requests():
-    """A program of release 0.2.0 may combine them with uvicorn's configuration."""
-    from emporium.http.asgi import Application  # noqa: PLC0415
-    from emporium.http.protocol import GuardedProtocol  # noqa: PLC0415
-
-    with Server() as server:
-        application = Application(Echo(), 1, 60_000)
-        config = Config(application, log_config=None)
-        server.protocol = lambda: GuardedProtocol(
-            server.table, 100, application.problem, config=config, _loop=server.loop
-        )
-        assert server.ask(post(b"body")).body == b"body"
-        assert server.ask(post(b"x" * 101)).status == 413
-        application._adapter._threads.shutdown()

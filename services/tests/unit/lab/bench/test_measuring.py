@@ -10,7 +10,6 @@ import pytest
 
 from emporium.cli.commands.lab import bench, evaluate
 from emporium.cli.shared.console import Console
-from emporium.compat.reports import markdown_table
 from emporium.lab.bench.course.cost_by_tier import (
     BUY,
     LOOK_UP,
@@ -97,11 +96,6 @@ def test_an_aim_is_met_at_its_bound() -> None:
     assert Aim(0.8, ">= 0.8x").verdict(0.8) == ">= 0.8x: met"
     assert Aim(0.8, ">= 0.8x").verdict(0.79) == ">= 0.8x: not met"
     assert Aim(1.0, "<= 1 s", most=True).verdict(1.1) == "<= 1 s: not met"
-
-
-def test_a_markdown_table_has_a_rule_under_its_head() -> None:
-    """Its numbers are aligned right."""
-    assert markdown_table(("a", "b"), [("x", "1")]) == ["| a | b |", "| --- | ---: |", "| x | 1 |"]
 
 
 def test_a_figure_compares_rates_and_counts_failures() -> None:

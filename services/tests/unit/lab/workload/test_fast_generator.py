@@ -11,7 +11,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.compat.many_clients import LoadClient
 from emporium.lab.bench.systems_under_test import environment
 from emporium.lab.workload import event_loop, generator
 from emporium.lab.workload.connection import LoadConnection, parse
@@ -167,14 +166,3 @@ def test_released_programs_keep_their_json(server, module, options, fields):
     command = [sys.executable, "-m", f"emporium.bench.{module}"]
     output = subprocess.check_output(command, input=task, text=True, env=environment())
     assert set(json.loads(output)) == {"seconds", "latencies_ms", *fields}
-
-
-def test_the_released_client_reconnects(server):
-    """It reports the status, the requested delay and an announced close."""
-    server.script = iter([CLOSING, COME_BACK_LATER])
-    client = LoadClient(server.server_address, generator.RequestSequence({"buy": ["1"]}, 0))
-    for expected in [(201, 0, True), (503, 3600, False)]:
-        client.connect()
-        client.send()
-        assert client.receive() == expected
-        client.close()

@@ -1,19 +1,15 @@
 """A frontend's routes on the event loop, behind the worker's protocol."""
 
-import io
-import json
 from contextlib import ExitStack
 from unittest.mock import Mock
 
 import pytest
 
-from emporium.compat.plain_purchases import PlainPurchases
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.http.overload.request_queue import Line
 from emporium.core.http.web import access
 from emporium.core.http.web.loop_routes import LOOP_ROUTES
-from emporium.roles.frontend.app import create_app
 from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory import frontend as frontends
 from tests.support.in_memory.cart_frontend import cart_frontend
@@ -208,25 +204,3 @@ def test_a_head_request_for_events_returns_200_without_long_polling(serve, monke
     monkeypatch.setattr("emporium.roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
     server = serve(Bench(None).frontend)
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
-
-
-def test_the_deprecated_wsgi_purchase_handler_places_orders_and_returns_none_for_malformed_json(
-    monkeypatch,
-):
-    built = []
-    monkeypatch.setattr(
-        frontends, "create_app", lambda each: built.append(each) or create_app(each)
-    )
-    make_frontend()
-    shortcut = PlainPurchases(*built)
-
-    def answer(body):
-        environ = {"REQUEST_METHOD": "POST", "PATH_INFO": "/v1/orders", "HTTP_IDEMPOTENCY_KEY": KEY}
-        return shortcut(
-            environ | {"CONTENT_TYPE": "application/json", "wsgi.input": io.BytesIO(body)}
-        )
-
-    first, repeated = answer(ORDER), answer(ORDER)
-    assert (first.status, repeated.status) == ("201 CREATED", "200 OK")
-    assert json.loads(first.body)["request_id"] == KEY
-    assert answer(b"{") is None
