@@ -4,5 +4,5 @@ from __future__ import annotations
 
 from typing import Final
 
-VERSION: Final = "0.7.0"
+VERSION: Final = "0.8.0"
 """Repeats the version in pyproject.toml, because container images lack that file."""

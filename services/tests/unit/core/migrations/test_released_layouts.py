@@ -9,7 +9,14 @@ from emporium.core.contracts.rules.attributes import ItemAttributes, OrderAttrib
 from tests.fixtures.record_layouts import layouts
 from tests.support.old_data import FIXTURES
 
-NEWEST_LEVELS = {"92a41824": 4, "5968580d": 5, "5ca4d97d": 6, "a25a3e3a": 7, "583c7883": 7}
+NEWEST_LEVELS = {
+    "92a41824": 4,
+    "5968580d": 5,
+    "5ca4d97d": 6,
+    "a25a3e3a": 7,
+    "583c7883": 7,
+    "7f5e88bf": 8,
+}
 
 
 def layouts_of(release):
