@@ -1,4 +1,4 @@
-"""docs/internals/scenarios.md lists the scenarios that the code has."""
+"""docs/internals/testing.md lists the scenarios that the code has."""
 
 import re
 import tomllib
@@ -28,5 +28,5 @@ def test_every_scenario_is_listed_with_where_it_runs() -> None:
         )
         for each in {*runner.ONE_MACHINE, *job.KNOWN}
     ]
-    listed = ROW.findall((ROOT / "docs/internals/scenarios.md").read_text("utf-8"))
+    listed = ROW.findall((ROOT / "docs/internals/testing.md").read_text("utf-8"))
     assert sorted(listed) == sorted(expected)
