@@ -99,10 +99,10 @@ def check_retries(send, calls):
     assert items() == before
 
 
-def buy(send):
-    """The number of a new order."""
+def buy(send, key="after-the-migration"):
+    """The number of the order with this key."""
     body = {"item": "1", "quantity": 1}
-    return send("POST", "/v1/orders", "after-the-migration", body).json()["number"]
+    return send("POST", "/v1/orders", key, body).json()["number"]
 
 
 @pytest.mark.parametrize(
@@ -113,22 +113,35 @@ def buy(send):
         pytest.param("b93e8d8-plain", "store", marks=pytest.mark.slow),
         pytest.param("b93e8d8-plain", "placed", marks=pytest.mark.long),
         pytest.param("ea3d2c9-plain", "placed", marks=pytest.mark.long),
+        pytest.param("c35b047-plain", "store", marks=pytest.mark.long),
+        pytest.param("c35b047-uneven", "placed", marks=pytest.mark.long),
+        pytest.param("b93e8d8-uneven", "placed", marks=pytest.mark.long),
+        pytest.param("92a41824-migrated", "store", marks=pytest.mark.long),
     ],
 )
-def test_up_serves_old_data(fixture, kind, tmp_path):
-    """Retries get their original outcomes, and order numbers continue."""
+def test_up_serves_old_data(fixture, kind, tmp_path, run):
+    """Retries get their original outcomes, order numbers continue, and the store finalizes."""
     calls = unpack(fixture, tmp_path)["calls"]
     preset = ("--like", "001") if fixture.startswith("c35b047") else ()
     with running(tmp_path / kind, *preset) as send:
         check_retries(send, calls)
-        assert buy(send) == len(sales_in(calls)) + 1
+        number = buy(send)
+        unacknowledged = 1 if fixture.endswith("uneven") else 0
+        assert number == sales_in(calls)[-1]["number"] + unacknowledged + 1
+        run(tmp_path / kind, "upgrade", "finalize", "--wait", "30")
+        assert (buy(send), buy(send, "after-the-finalization")) == (number, number + 1)
+        run(tmp_path / kind, "verify", "--all")
 
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("583c7883-proofs", "store"),
+        ("7f5e88bf-references", "store"),
+        pytest.param("7f5e88bf-references", "archive", marks=pytest.mark.slow),
+        pytest.param("7f5e88bf-references", "backup", marks=pytest.mark.long),
+        pytest.param("7f5e88bf-references", "placed", marks=pytest.mark.long),
+        pytest.param("583c7883-proofs", "store", marks=pytest.mark.slow),
         pytest.param("583c7883-proofs", "archive", marks=pytest.mark.slow),
         pytest.param("583c7883-proofs", "placed", marks=pytest.mark.long),
         pytest.param("a25a3e3a-rooms", "store", marks=pytest.mark.slow),
@@ -186,6 +199,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
         "5ca4d97d-deducted",
         "a25a3e3a-rooms",
         "583c7883-proofs",
+        "7f5e88bf-references",
     ],
 )
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
@@ -222,7 +236,9 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("fixture", sampled(["583c7883-proofs", "a25a3e3a-rooms"]))
+@pytest.mark.parametrize(
+    "fixture", sampled(["7f5e88bf-references", "583c7883-proofs", "a25a3e3a-rooms"])
+)
 @pytest.mark.parametrize("kind", sampled(["store", "placed"], 1))
 def test_a_released_shop_stays_private_and_imports_its_export(fixture, kind, tmp_path, run):
     """Only the edited cell is applied."""

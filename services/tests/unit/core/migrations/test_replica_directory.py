@@ -64,6 +64,7 @@ def replicas(fixture, root):
         ("5ca4d97d-deducted", {12}),
         ("a25a3e3a-rooms", {13}),
         ("583c7883-proofs", {13}),
+        ("7f5e88bf-references", {14}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
@@ -88,6 +89,7 @@ def test_the_golden_log_has_every_catalog_command_of_a_shop(tmp_path):
     [
         ("5ca4d97d-deducted", ("KeyedConfirmation", "if_revision", "deduct_earlier_sales")),
         ("a25a3e3a-rooms", ("ShiftClock", "capacity", "keep_deadline", "require_on_sale")),
+        ("7f5e88bf-references", ("reference", "cs_new")),
     ],
 )
 def test_the_golden_log_has_the_commands_of_its_level(fixture, names, tmp_path):
