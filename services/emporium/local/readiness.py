@@ -28,7 +28,7 @@ from emporium.core.contracts.messages.bugs import CANNOT_APPLY
 from emporium.core.contracts.messages.replica_gauges import COPYING_LEDGER
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
-from emporium.core.ops.json_exchange import get_body
+from emporium.core.ops.json_client import get_body
 from emporium.core.ops.telemetry.scrape import read_status
 from emporium.core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
 from emporium.local.errors import LocalError

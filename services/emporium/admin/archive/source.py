@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
+from http.client import HTTPSConnection
 from typing import Any, Final
 from urllib.parse import urlencode
 
 import msgspec
 from msgspec.structs import asdict, replace
 
-from emporium.admin.archive.connections import HttpsConnections
 from emporium.admin.archive.layout import Header, History
 from emporium.admin.public_ports import PLAIN, PublicPorts
+from emporium.client._transports.tls import handshake, verifying_context
 from emporium.core.contracts.messages.archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ledger.records import order_count
@@ -20,7 +21,8 @@ from emporium.core.ledger.sales import decode_row, with_index
 from emporium.core.ops.config.setting_kinds import Address
 from emporium.core.ops.config.token_files import archive_token
 from emporium.core.ops.errors import NotServing
-from emporium.core.ops.json_client import ask_json
+from emporium.core.ops.json_client import ConnectionPool, JsonResponse, ask_json
+from emporium.core.ops.watched_files import WatchedFiles
 from emporium.local.errors import LocalError
 from emporium.local.private_format import fenced
 
@@ -56,7 +58,8 @@ class CatalogLeader:
         ports: PublicPorts = PLAIN,
         derive: bool = True,
     ) -> None:
-        self._https = HttpsConnections(ports, TIMEOUT_S) if ports.ca_file else None
+        self._https = _https_pool(ports.ca_file) if ports.ca_file else None
+        self._https_offset = ports.offset
         self._derive = derive
         self._addresses, self._token, self._known = addresses, token, known or {}
         self._leader: Address | None = None
@@ -71,9 +74,6 @@ class CatalogLeader:
         for address in sorted(self._addresses(), key=lambda each: each != self._leader):
             try:
                 status, body = self._ask(address, query)
-                if str(body.get("detail")).startswith("unknown parameter"):  # a replica of 0.3.0
-                    released = ReadRows(query.after, query.last, query.report, query.problem)
-                    status, body = self._ask(address, released)
             except NotServing as error:
                 reasons.append(str(error))
                 continue
@@ -89,18 +89,27 @@ class CatalogLeader:
             )
         raise NoLeader(f"cannot read the ledger: {'; '.join(reasons)}")
 
-    def _ask(self, address: Address, query: ReadRows) -> tuple[int, dict[str, Any]]:
+    def _ask(self, address: Address, query: ReadRows) -> JsonResponse:
         path = f"{ROWS_PATH}?{urlencode({k: v for k, v in asdict(query).items() if v})}"
         given = self._token()
         token = archive_token(given) if self._derive else given
         if self._https:
-            return self._https.get(address, path, token)
-        status, body = ask_json(address, "GET", path, token, TIMEOUT_S)
-        # A replica of 0.3.0 has neither HTTPS nor an archive token.
-        is_old = str(body.get("detail")).startswith("this route requires the operator token")
-        if is_old and self._derive:
-            return ask_json(address, "GET", path, given, TIMEOUT_S)
-        return status, body
+            return self._https.get(address.shifted(self._https_offset), path, token)
+        return ask_json(address, "GET", path, token, TIMEOUT_S)
+
+
+def _https_pool(ca_file: str) -> ConnectionPool:
+    """Keep HTTPS connections open, because a handshake costs as much as several polls. Raises
+    ValueError for an unusable CA file."""
+    ca = WatchedFiles("CA", [ca_file], lambda: verifying_context(ca_file))
+
+    def connect(address: Address) -> HTTPSConnection:
+        connection = HTTPSConnection(str(address), timeout=TIMEOUT_S, context=ca.refresh())
+        with handshake():
+            connection.connect()
+        return connection
+
+    return ConnectionPool(connect)
 
 
 def read_after(source: Source, history: History, row: int, chain: str, last: int = 0) -> RowPage:

@@ -6,7 +6,7 @@ import json
 import re
 from typing import Any
 
-from emporium.core.ops.json_exchange import get_body
+from emporium.core.ops.json_client import get_body
 
 STATUS_TIMEOUT_S = 1.0
 """The default timeout of a request. A paused process accepts connections but never responds."""
