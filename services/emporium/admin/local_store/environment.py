@@ -5,33 +5,26 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.core.contracts.roles import ROLES
 from emporium.core.ops.config import settings
 from emporium.core.ops.config.setting_kinds import PREFIX
 from emporium.core.ops.errors import SettingsError
-from emporium.editions import designs, find_edition
-from emporium.editions.design_names import number_of
 from emporium.local.errors import CommandLineError
-from emporium.local.layout import config_endpoints, with_third_voters
+from emporium.local.modes import settings_of
 
 
 def preset_environment(design: str) -> dict[str, str]:
     """Build the environment variables that all processes of the course design `design` share. They
     do not include a process's role and id."""
-    edition = find_edition(designs()[number_of(design)], design)
-    lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
-    endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
-    defaults = edition.defaults
-    usual_mode = "server" if any(each.role == "cache" for each in endpoints) else "off"
+    layout = DesignLayout.of(design)
     settings = {
-        "EDITION": edition.name,
-        "DIALECT": defaults.dialect,
-        "ITEMS_FILE": edition.items_file,
-        "ORDER_MODE": defaults.order_mode,
-        "CACHE_MODE": defaults.cache_mode or usual_mode,
-        "CACHE_ITEMS": str(defaults.cache_items or ""),
+        "EDITION": layout.edition.name,
+        "ITEMS_FILE": layout.edition.items_file,
+        "CACHE_MODE": layout.cache_mode,
+        **dict((*settings_of(layout.modes), *layout.settings)),
         **{
-            role.upper(): ",".join(each.address for each in endpoints if each.role == role)
+            role.upper(): ",".join(each.address for each in layout.endpoints if each.role == role)
             for role in ROLES
         },
     }

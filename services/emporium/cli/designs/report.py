@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.designs.plan import Design
 from emporium.cli.designs.steps import Outcome, Step
-from emporium.cli.shared.design_layout import DesignLayout
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench.systems_under_test import machine_line
 from emporium.lab.report import writer

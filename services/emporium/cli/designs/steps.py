@@ -11,10 +11,10 @@ from typing import Any, Final
 from urllib.parse import urlencode
 
 from emporium.admin.inspect.findings import Finding
+from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab.sweep import STOCK
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
-from emporium.cli.shared.design_layout import DesignLayout
 from emporium.editions.files import items_as_lines
 from emporium.lab.bench.course import cost_by_tier, parameter_sweep
 from emporium.lab.bench.course.cost_by_tier import BUY, LOOK_UP, OFF, SEARCH, Evaluation

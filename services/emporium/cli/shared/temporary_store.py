@@ -11,8 +11,8 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
+from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.shared.console import Console
-from emporium.cli.shared.design_layout import DesignLayout
 from emporium.editions import DEFAULT, OURS, find_edition
 from emporium.editions.files import items_as_lines
 from emporium.lab.cluster.local import LocalCluster

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from emporium.admin.inspect.findings import Finding
+from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
 from emporium.cli.designs import steps
 from emporium.cli.designs.__main__ import main, run
@@ -18,7 +19,6 @@ from emporium.cli.designs.plan import DESIGNS, Design
 from emporium.cli.designs.steps import Outcome, Step
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
-from emporium.cli.shared.design_layout import DesignLayout
 from emporium.cli.up.arguments import requested_store
 from emporium.editions.design_names import NUMBERS
 from emporium.lab.bench.course.cost_by_tier import Cell, CopyLifetime, Evaluation
