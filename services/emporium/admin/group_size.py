@@ -11,6 +11,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Callable
 
+from emporium.admin.local_store.process_control import require_rolling_upgrade
 from emporium.admin.voters import Group, VoterChangeError
 from emporium.local import processes
 from emporium.local.errors import LocalError
@@ -65,6 +66,7 @@ def _record_size(launcher: Launcher, role: str) -> None:
 
 
 def _grow(launcher: Launcher, role: str, replica: int, report: Report) -> None:
+    require_rolling_upgrade(launcher)
     _wait_for_all(launcher, report)
     endpoints = launcher.plan.endpoints
     before = [endpoint.name for endpoint in endpoints]

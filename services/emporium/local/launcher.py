@@ -206,12 +206,16 @@ class Launcher:
         key = _key_from_json(content["supervisor"]) if content.get("supervisor") else None
         return key if key is not None and processes.runs(key) else None
 
+    def supervisor_level(self) -> int:
+        """The highest feature level that the release of `emporium up` supports."""
+        level = self._read_run_file().get("level")
+        return level if isinstance(level, int) else levels.BASE
+
     def restarts_with_other_code(self) -> bool:
         """Whether a running `emporium up` restarts crashed processes, and belongs to another
         release. Releases are compared by the highest feature level that they support."""
-        content = self._read_run_file()
-        other = content.get("level") != levels.NEWEST
-        return other and bool(content.get("restart")) and self.supervisor() is not None
+        restarts = bool(self._read_run_file().get("restart")) and self.supervisor() is not None
+        return restarts and self.supervisor_level() != levels.NEWEST
 
     def key(self, name: str) -> ProcessKey:
         """The running process called `name`. Raises LocalError when it is dead or unknown."""
@@ -261,10 +265,6 @@ class Launcher:
             **{
                 f"{rank.upper()}_TOKEN_FILE": str(path)
                 for rank, path in self.folder.token_files.items()
-                # The processes find the manage token next to the operator token, so
-                # MANAGE_TOKEN_FILE is left out. After a rollback, release 0.2.0 would exit because
-                # it does not know that setting.
-                if rank != "manage"
             },
             # Do not wait for a locked data directory. In a local store, the lock can only be held
             # by a replica that is still running.
@@ -301,7 +301,7 @@ class Launcher:
         if endpoint.role == "catalog":
             lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
-        # An earlier release may have started the store without creating these tokens.
+        # A user may have deleted a token to have a new token generated.
         self.folder.make_scoped_tokens()
         # `exit_message` reads the end of the log file. Add a newer line, so that the previous run's
         # exit message is not attributed to this run.

@@ -7,15 +7,42 @@ import time
 from collections.abc import Callable
 
 from emporium.admin.local_store.environment import check_settings
+from emporium.core.ops.telemetry.scrape import read_release
 from emporium.local import https, processes
 from emporium.local.errors import LocalError
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.layout import Endpoint
 from emporium.local.processes import wait_gone
-from emporium.local.readiness import status_of, wait_until_serves
+from emporium.local.readiness import READ_TIMEOUT_S, status_of, wait_until_serves
 
 SERVES_S = 60.0
+OLDEST_PEER = (0, 7)
+"""The oldest release whose processes can run beside those of this release."""
+_OLDEST_PEER_LEVEL = 8  # the highest feature level of that release
 
 Report = Callable[[str], None]
+
+
+def require_rolling_upgrade(launcher: Launcher) -> None:
+    """Raise LocalError if a running process is too old to work with a process of this release.
+    Call it before stopping or starting any process of a running store."""
+    states = launcher.states(each.name for each in launcher.plan.endpoints)
+    running = [each for each in launcher.plan.endpoints if states[each.name] != "dead"]
+    if old := [each.name for each in running if _is_too_old(launcher, each, states[each.name])]:
+        oldest, command = "{}.{}.0".format(*OLDEST_PEER), launcher.folder.command
+        raise LocalError(
+            f"a rolling upgrade starts at release {oldest}, but an older release runs"
+            f" {', '.join(old)}",
+            f"nothing was changed; upgrade with a full stop ({command('down')}, then"
+            f" {command('up')}), or first restart every process with release {oldest}",
+        )
+
+
+def _is_too_old(launcher: Launcher, endpoint: Endpoint, state: str) -> bool:
+    """A process that does not respond is assumed to run the release of `emporium up`."""
+    if state == "up" and (release := read_release(endpoint.health_address, READ_TIMEOUT_S)):
+        return release < OLDEST_PEER
+    return launcher.supervisor_level() < _OLDEST_PEER_LEVEL
 
 
 def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None:
@@ -29,6 +56,7 @@ def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None
 def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: Report) -> None:
     """Restart the processes that are not serving. Then restart the others one at a time, each only
     once its peers are ready."""
+    require_rolling_upgrade(launcher)
     _check_can_start(launcher, names)
     serving = [name for name in names if _serves(launcher, name)]
     _restart(launcher, [name for name in names if name not in serving], report)

@@ -5,7 +5,11 @@ from __future__ import annotations
 import argparse
 import signal
 
-from emporium.admin.local_store.process_control import rolling_restart, start_and_wait
+from emporium.admin.local_store.process_control import (
+    require_rolling_upgrade,
+    rolling_restart,
+    start_and_wait,
+)
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_data, add_names, chosen_names, folder_of
 from emporium.local.errors import CommandLineError, LocalError
@@ -71,6 +75,7 @@ def start_names(arguments: argparse.Namespace, console: Console) -> int:
     dead = [name for name in names if states[name] == "dead"]
     if not dead:
         raise LocalError(f"{', '.join(names)} {'are' if names[1:] else 'is'} already running")
+    require_rolling_upgrade(launcher)
     for name, state in states.items():
         if state != "dead":
             console.line(f"{name} is {'already running' if state == 'up' else state}")

@@ -11,6 +11,7 @@ from emporium.core.ops.json_client import get_body
 STATUS_TIMEOUT_S = 1.0
 """The default timeout of a request. A paused process accepts connections but never responds."""
 _EVENT = re.compile(r'^emporium_events_total\{.*event="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
+_VERSION = re.compile(r'^emporium_build_info\{version="([0-9]+)\.([0-9]+)', re.MULTILINE)
 _METRIC = re.compile(
     r'^([a-z_]+)(?:\{id="[0-9]+",(?:le="([^"]+)",)?role="[a-z]+"\})? ([0-9.e+]+)$', re.MULTILINE
 )
@@ -37,6 +38,12 @@ def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, 
     bucket's key is its name and upper bound."""
     found = _METRIC.findall(_get_text(health, "/metrics", timeout_s))
     return {f"{name} {bound}".strip(): float(value) for name, bound, value in found}
+
+
+def read_release(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> tuple[int, int] | None:
+    """The major and minor version of a process's release, or None if it does not respond."""
+    found = _VERSION.search(_get_text(health, "/metrics", timeout_s))
+    return (int(found[1]), int(found[2])) if found else None
 
 
 def _get_text(health: str, path: str, timeout_s: float) -> str:
