@@ -61,15 +61,11 @@ def test_a_waiting_replica_accepts_its_nomination():
     assert s.leader("order") is replica
 
 
-@pytest.mark.parametrize("has_vitals", [True, False])
-def test_a_replica_waits_neither_for_a_dead_peer_nor_for_an_old_leader(has_vitals):
-    """Release 0.1.1 sends no vitals."""
+def test_a_replica_does_not_wait_for_a_dead_peer():
     s = Shop()
     replica = s.store.replicas["catalog"][2]
     s.store.replicas["order"][2].crash()
     replica.crash()
-    if not has_vitals:
-        replica.reported = lambda _: None
     replica.start()
     assert replica.state.awaited != ()
     s.idle(4)

@@ -68,10 +68,6 @@ class ComparedStates(Generic[Inventory]):
         groups = [group for group in self.replicas.values() if len(group) > 1]
         return sorted(name for group in groups for name in group if group[name][0] == 1)
 
-    def common(self) -> list[int]:
-        """The numbers of sales at which both groups have reported an inventory."""
-        return [length for length, found in self.inventories.items() if all(found.values())]
-
 
 def item_errors(inventory: Counts, orders: Counts | None = None) -> Iterator[str]:
     """Yield an error for each catalog item whose stock does not match its totals, or whose totals

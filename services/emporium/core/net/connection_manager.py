@@ -32,7 +32,6 @@ from emporium.core.ops.config.settings import CommonSettings
 from emporium.core.ops.errors import Abandoned, CallError, Overloaded, TimedOut, Unreachable
 from emporium.core.ops.telemetry import logs
 from emporium.core.replication.feature_levels import levels
-from emporium.core.replication.heartbeats.vital_signs import VITALS_VERSION, Vitals
 from emporium.core.replication.messages import Heartbeat
 from emporium.core.replication.wire import Record
 
@@ -169,9 +168,7 @@ class ConnectionManager:
     def send(self, role: str, replica: int, message: object) -> bool:
         """Send a one-way message. Returns False if it was definitely not sent."""
         stream = self._stream(role, replica)
-        if stream is None or (isinstance(message, Vitals) and stream.version < VITALS_VERSION):
-            return False
-        return stream.send(message)
+        return stream is not None and stream.send(message)
 
     def call(
         self, role: str, replica: int, payload: object, timeout_ms: float, done: Done | None = None

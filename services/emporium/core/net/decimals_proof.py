@@ -1,21 +1,17 @@
 """Prevents connections between processes that disagree on the decimal places of prices.
 
 A non-default number of decimal places is mixed into the shared secret, so the handshake fails if
-the two sides differ. Message versions before `DECIMALS_VERSION` use the secret without that number,
-so that a store of release 0.3.0 can be upgraded and rolled back one process at a time.
+the two sides differ.
 """
 
 from __future__ import annotations
 
 import contextlib
 from dataclasses import dataclass
-from typing import Final
 
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
 from emporium.core.net import frames
 from emporium.core.net.streams import Credentials
-
-DECIMALS_VERSION: Final = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +21,11 @@ class PricedCredentials(Credentials):
     decimals: int = DEFAULT_DECIMALS
 
 
-def secrets_for(own: Credentials, version: int, decimals: int | None = None) -> tuple[bytes, ...]:
-    """The handshake secrets for a message version, with `decimals` mixed in where needed.
-    `decimals` defaults to this process's own setting."""
+def secrets_for(own: Credentials, decimals: int | None = None) -> tuple[bytes, ...]:
+    """The handshake secrets, with `decimals` mixed in where needed. `decimals` defaults to this
+    process's own setting."""
     decimals = _decimals(own) if decimals is None else decimals
-    if version < DECIMALS_VERSION or decimals == DEFAULT_DECIMALS:
+    if decimals == DEFAULT_DECIMALS:
         return own.secrets
     return tuple(b"%d decimals\n%b" % (decimals, secret) for secret in own.secrets)
 
@@ -40,11 +36,11 @@ def proven_secret(
     """Like `frames.choose_secret`, but its FrameError distinguishes a mismatch of decimal places
     from a wrong secret."""
     try:
-        return frames.choose_secret(secrets_for(own, peer.version), challenge, peer)
+        return frames.choose_secret(secrets_for(own), challenge, peer)
     except frames.FrameError:
         for decimals in range(MAX_DECIMALS + 1):
             with contextlib.suppress(frames.FrameError):
-                frames.choose_secret(secrets_for(own, peer.version, decimals), challenge, peer)
+                frames.choose_secret(secrets_for(own, decimals), challenge, peer)
                 break
         else:
             raise

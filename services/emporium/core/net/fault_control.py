@@ -8,11 +8,9 @@ from __future__ import annotations
 
 from emporium.core.contracts.messages.failures import Malformed
 from emporium.core.contracts.messages.fault_requests import (
-    DISK_FAULTS_VERSION,
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,
-    FaultsInForce,
     SlowDisk,
     StreamFault,
 )
@@ -34,9 +32,7 @@ class FaultControl:
     def change(self, stream: Stream, ask: Ask, wanted: ChangeFaults | SlowDisk) -> None:
         """Apply a frontend's request, and respond with the faults that are then active."""
         rejection = self._apply(wanted)
-        stream.send(
-            Answered(ask.id, rejection or self._in_force(stream), (), 0.0), past_faults=True
-        )
+        stream.send(Answered(ask.id, rejection or self._in_force(), (), 0.0), past_faults=True)
 
     def _apply(self, wanted: ChangeFaults | SlowDisk) -> Malformed | None:
         if isinstance(wanted, SlowDisk):
@@ -59,15 +55,13 @@ class FaultControl:
             self._reported = active
             for stream in streams:
                 if stream.peer.role == FRONTEND:
-                    stream.send(self._in_force(stream), past_faults=True)
+                    stream.send(self._in_force(), past_faults=True)
 
-    def _in_force(self, stream: Stream) -> FaultsInForce:
+    def _in_force(self) -> DiskAndLinkFaults:
         rules = tuple(
             StreamFault(str(rule["to"]), bool(rule["cut"]), float(str(rule["delay_ms"])))
             for rule in self._table.describe_links()
         )
-        if stream.version < DISK_FAULTS_VERSION:
-            return FaultsInForce(self._own.role, self._own.replica, rules)
         return DiskAndLinkFaults(
             self._own.role, self._own.replica, rules, self._table.disk_delay_ms
         )

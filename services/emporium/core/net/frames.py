@@ -236,8 +236,10 @@ def choose_version(own: Versions, offered: Versions) -> int:
     """The newest message version that both sides speak. Raises FrameError when there is none."""
     version = min(own.newest, offered.newest)
     if version < max(own.oldest, offered.oldest):
+        older = "the peer" if offered.newest < own.newest else "this process"
         raise FrameError(
-            f"no common message version: the peer supports {offered}, this process supports {own}"
+            f"no common message version: the peer supports {offered}, this process supports {own};"
+            f" the release of {older} is too old (see docs/operating/upgrading.md)"
         )
     return version
 

@@ -11,9 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from typing import Final
 
-BATCH_VERSION: Final = 7
-"""From this message version on, a frame may have several records, one per line."""
-SEPARATOR: Final = b"\n"  # never occurs in compact JSON
+SEPARATOR: Final = b"\n"  # between the records of a frame; never occurs in compact JSON
 BATCH_BYTES: Final = 64 * 1024
 
 Send = Callable[[Sequence[bytes]], object]

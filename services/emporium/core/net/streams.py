@@ -205,8 +205,7 @@ class Stream:
         return self._send(body)
 
     def _send_all(self, bodies: Sequence[bytes]) -> None:
-        share_frames = len(bodies) > 1 and self.version >= gathering.BATCH_VERSION
-        for body in gathering.joined(bodies) if share_frames else bodies:
+        for body in gathering.joined(bodies) if len(bodies) > 1 else bodies:
             self._send(body)
 
     def _fenced(self) -> bool:
@@ -314,7 +313,7 @@ class Stream:
         _receiving.actions = actions
         try:
             while (body := reader.next_body()) is not None and not self._fenced():
-                if self.version >= gathering.BATCH_VERSION and gathering.SEPARATOR in body:
+                if gathering.SEPARATOR in body:
                     with gathering.gathered():
                         for record in body.split(gathering.SEPARATOR):
                             _receiving.frame_bytes = len(record)

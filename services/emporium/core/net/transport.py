@@ -50,7 +50,7 @@ from emporium.core.replication.effects import (
     Request,
     Seen,
 )
-from emporium.core.replication.heartbeats.vital_signs import VITALS_VERSION, Name, Vitals
+from emporium.core.replication.heartbeats.vital_signs import Name, Vitals
 from emporium.core.replication.messages import (
     CopiedRows,
     CopyRows,
@@ -251,12 +251,11 @@ class StreamTransport:
         self._fault_control.report(streams)
 
     def publish(self, vitals: Vitals) -> None:
-        """Send vitals to each peer that supports them, on the stream of its other messages."""
+        """Send vitals to each peer, on the stream of its other messages."""
         ignored = (self._role, "cache")
         incoming = [each for each in self.server.streams() if each.peer.role not in ignored]
         for stream in (*self.connections.streams(), *tuple(self._unlisted.values()), *incoming):
-            if stream.version >= VITALS_VERSION:
-                stream.send(vitals)
+            stream.send(vitals)
 
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder, over the stream that it last used."""

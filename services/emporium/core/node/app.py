@@ -34,12 +34,10 @@ def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> Replic
     return ReplicaDependencies(settings.role, replica, limits, timeout_ms, replica.metrics)
 
 
-def create_app(dependencies: ReplicaDependencies, edition: Edition, ask_digest: object) -> Flask:
-    """Create the Flask app. `ask_digest` is the request that returns the role's state digest."""
+def create_app(dependencies: ReplicaDependencies, edition: Edition) -> Flask:
+    """Create the Flask app."""
     own = dependencies
     app = make_app(__name__, own.limits, own.metrics)
-    app.register_blueprint(
-        replica_routes.blueprint(own.replica, own.limits, ask_digest, own.timeout_ms)
-    )
+    app.register_blueprint(replica_routes.blueprint(own.replica, own.limits, own.timeout_ms))
     add_edition(app, edition, own.role, own)
     return app

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from emporium.core.contracts.messages.bugs import ENTRY_VERSION, PROCEDURE, EntryFailed
+from emporium.core.contracts.messages.bugs import PROCEDURE, EntryFailed
 from emporium.core.net.streams import Stream
 from emporium.core.node.bugs import describe
 
@@ -13,6 +13,6 @@ def announce(index: int, error: Exception, streams: Iterable[Stream]) -> str:
     """Tell the connected frontends that applying entry `index` raised `error`. Returns the message
     that the replica logs before it exits."""
     for stream in streams:
-        if stream.peer.role == "frontend" and stream.version >= ENTRY_VERSION:
+        if stream.peer.role == "frontend":
             stream.send(EntryFailed(index, type(error).__name__))
     return f"{EntryFailed(index, describe(error))}; {PROCEDURE}"

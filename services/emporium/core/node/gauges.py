@@ -9,10 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from emporium.core.contracts.messages.replica_gauges import (
-    CAPACITY_VERSION,
-    CONDITION_VERSION,
-    GAUGES_VERSION,
-    ArchiveGauges,
     CapacityGauges,
     CatalogCondition,
     LedgerCopy,
@@ -29,9 +25,8 @@ from emporium.core.node.row_copying import PATIENCE_MS
 from emporium.core.ops import watched_files
 from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.files import JOURNAL
-from emporium.core.replication.snapshots.proofs import PROOFS_VERSION
 from emporium.core.replication.state import ReplicaState
-from emporium.core.replication.wire import NEWEST_MESSAGE_VERSION, Record
+from emporium.core.replication.wire import Record
 
 _DRIFTING = ("commit", "disk_free_bytes", "archive_lag_seconds", "archive_lag_rows")
 
@@ -84,56 +79,45 @@ class Reporter:
         offset = round(status.get("clock_offset_seconds", 0))
         drifting = dict.fromkeys(status.keys() & _DRIFTING, 0)
         masked = {**status, **drifting, "clock_offset_seconds": offset}
-        steady = _records(masked, streams, NEWEST_MESSAGE_VERSION)
+        steady = _records(masked, streams)
         if due or steady != self._steady:
             self._steady = steady
             report(status, streams)
 
 
 def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
-    """Send the gauges of `status` in one frame to each frontend that supports them."""
+    """Send the gauges of `status` in one frame to each frontend."""
     with all_gathered():
         for stream in streams:
-            if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:
-                for record in _records(status, streams, stream.version):
+            if stream.peer.role == "frontend":
+                for record in _records(status, streams):
                     stream.send(record)
 
 
-def _records(status: Mapping[str, Any], streams: Sequence[Stream], version: int) -> list[Record]:
+def _records(status: Mapping[str, Any], streams: Sequence[Stream]) -> list[Record]:
     if status.get("up") is False and not status.get("halted"):
         return []  # the driver is busy, and the previous report remains valid
-    archive = VerifiedArchiveGauges if version >= CAPACITY_VERSION else ArchiveGauges
-    gauges = archive if archive_fields(status) else ReplicaGauges
+    gauges = VerifiedArchiveGauges if archive_fields(status) else ReplicaGauges
     records: list[Record] = [gauges(*[status.get(name, 0) for name in gauges.__struct_fields__])]
-    if version >= CAPACITY_VERSION:
-        # Report whether sales wait for the order group to copy the ledger. After a restore, the
-        # catalog knows this (`starting`) before the order group does (`copying_ledger`).
-        records.append(LedgerCopy(bool(status.get("starting") or status.get("copying_ledger"))))
-        if "overfull_items" in status:
-            records.append(CapacityGauges(status["overfull_items"]))
-        if "voters" in status:
-            records.append(_configuration(status, streams))
-    if version >= CONDITION_VERSION:
-        records.append(_condition(status, streams, version))
-    return records
+    # Report whether sales wait for the order group to copy the ledger. After a restore, the catalog
+    # knows this (`starting`) before the order group does (`copying_ledger`).
+    records.append(LedgerCopy(bool(status.get("starting") or status.get("copying_ledger"))))
+    if "overfull_items" in status:
+        records.append(CapacityGauges(status["overfull_items"]))
+    if "voters" in status:
+        records.append(_configuration(status, streams))
+    return [*records, _condition(status, streams)]
 
 
-def _condition(
-    status: Mapping[str, Any], streams: Sequence[Stream], version: int
-) -> ReplicaCondition:
+def _condition(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaCondition:
     fields, recently = condition_fields(status), SYSTEM.now_ms() - PATIENCE_MS
     # A follower reports `can_commit` as unknown, because a frontend may still use this report after
     # the follower has become the leader.
     if not status.get("leading"):
         fields["can_commit"] = None
     peers = tuple(each.peer.replica for each in streams if each.rows_requested_at > recently)
-    if "missing_orders" in fields and version >= PROOFS_VERSION:
-        return CatalogCondition(**fields, copying_peers=peers)
-    if fields.pop("missing_orders", "") and status.get("leading"):
-        # An older frontend does not know `missing_orders`. Setting `can_commit` to False makes that
-        # frontend report that the store cannot sell.
-        fields["can_commit"] = False
-    return ReplicaCondition(**fields, copying_peers=peers)
+    condition = CatalogCondition if "missing_orders" in fields else ReplicaCondition
+    return condition(**fields, copying_peers=peers)
 
 
 def _configuration(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaConfiguration:

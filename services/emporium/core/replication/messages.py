@@ -360,7 +360,7 @@ NOT_LEADING, CHANGING, NOT_READY, NO_MAJORITY = (
 )
 
 
-# --- the feature level (PROTOCOL 1.15), from message version 4 ---
+# --- the feature level (PROTOCOL 1.15) ---
 
 
 class SetLevel(Record, frozen=True):

@@ -18,9 +18,9 @@ It is incremented when records are added. Existing records never change, and a n
 only to peers that know it. Two processes agree on the newest version that both know
 (`net/frames.py`).
 """
-OLDEST_MESSAGE_VERSION = 3
-"""The oldest supported message version. It must not exceed the previous release's newest version,
-because both releases need a common version during a rolling upgrade or rollback."""
+OLDEST_MESSAGE_VERSION = 13
+"""The oldest supported message version. It is the previous release's newest version, because
+both releases need a common version during a rolling upgrade or rollback."""
 
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**62), le=2**62 - 1)]
 """An integer field of a record. The journal stores 64 bits; one bit is left unused, so that the sum

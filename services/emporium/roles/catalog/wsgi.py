@@ -10,7 +10,6 @@ from flask import Flask
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import Edition
 from emporium.core.contracts.messages.archive import StoreInfo
-from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.node import archive_route
 from emporium.core.node.app import create_app, dependencies_of
 from emporium.core.node.replica import build_replica
@@ -46,7 +45,7 @@ def build(
 
     replica = build_replica(settings, edition, CatalogState, service, data)
     dependencies = dependencies_of(settings, replica)
-    app = create_app(dependencies, edition, CopyDigest())
+    app = create_app(dependencies, edition)
     if settings.archive:
         app.register_blueprint(archive_route.blueprint(dependencies))
     return app

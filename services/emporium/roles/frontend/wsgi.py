@@ -89,13 +89,9 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         *(timeout_ms, float(settings.failure_timeout_ms)),
         *(reads, lists),
     )
-
-    def versions() -> dict[str, int]:
-        return {str(stream.peer): stream.version for stream in connections.streams()}
-
-    divergence = DivergenceMonitor(cluster, versions)
+    divergence = DivergenceMonitor(cluster)
     divergence.export(metrics)
-    checks = Checks(reader, Auditor(cluster, versions=versions), monitor=divergence)
+    checks = Checks(reader, Auditor(cluster), monitor=divergence)
     observer = _observer(settings, connections, cluster, feed, meter, checks)
     events = _event_feed(settings, cluster)
     faults = FaultWatch(observer.observe, float(settings.failure_timeout_ms))

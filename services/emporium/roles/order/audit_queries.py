@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from emporium.core.contracts.messages import audit_requests as audit
 from emporium.core.contracts.messages.events import EVENTS_LEVEL, OrderChange
-from emporium.core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
+from emporium.core.contracts.messages.order_requests import OrderDigest
 from emporium.core.contracts.rules.used_items import as_ordered
 from emporium.core.ledger.order_book import OrderBook
 from emporium.core.ledger.records import change_of
@@ -16,7 +16,7 @@ from emporium.core.ledger.sales import Ledger
 from emporium.roles.order.state_machine import OrderState
 from emporium.roles.order.totals import COLUMNS
 
-QUERIES: Final = (AskOrderDigest, audit.CopyDigest, audit.AskSummary, audit.ExportOrders)
+QUERIES: Final = (audit.CopyDigest, audit.AskSummary, audit.ExportOrders)
 PAGE_ROWS: Final = 256
 
 
@@ -30,7 +30,7 @@ def respond(state: OrderState, applied: int, query: object) -> object:
         case audit.ExportOrders(first, row):
             return _changes(ledger, first, row)
     digest = OrderDigest(applied, state.digest(), ledger.orders, OrderBook(ledger).chain, "")
-    if isinstance(query, AskOrderDigest) or state.level < EVENTS_LEVEL:
+    if state.level < EVENTS_LEVEL:
         return replace(digest, items=state.pieces_text())
     return audit.DigestCopy(digest, ledger.length, totals.columns.copy(COLUMNS))
 

@@ -7,7 +7,6 @@ from functools import partial
 from flask import Flask
 
 from emporium.contracts.edition import Edition
-from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.node.app import create_app, dependencies_of
 from emporium.core.node.replica import build_replica
 from emporium.core.ops.config.settings import OrderSettings
@@ -21,4 +20,4 @@ def build(settings: OrderSettings, edition: Edition) -> Flask:
     sold = answers_when_sold(settings.order_acknowledge, settings.order_mode)
     service = partial(OrderService, sides=edition.sides, sold=sold)
     replica = build_replica(settings, edition, OrderState, service)
-    return create_app(dependencies_of(settings, replica), edition, CopyDigest())
+    return create_app(dependencies_of(settings, replica), edition)

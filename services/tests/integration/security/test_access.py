@@ -152,7 +152,7 @@ def routes_of(role, edition):
     elif role == "cache":
         app = cache_app.create_app(dependencies, edition)
     else:
-        app = replica_app.create_app(dependencies, edition, None)
+        app = replica_app.create_app(dependencies, edition)
     return {
         (method, rule.rule.partition("(")[0])
         for rule in app.url_map.iter_rules()

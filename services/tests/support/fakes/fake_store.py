@@ -16,6 +16,14 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from emporium.core.contracts.messages.audit_requests import (
+    AskItemCounts,
+    AskSummary,
+    ItemCounts,
+    ItemCountsPage,
+    StateSummary,
+    TotalsAt,
+)
 from emporium.core.contracts.messages.cache_requests import (
     CacheMiss,
     LookupCache,
@@ -24,7 +32,6 @@ from emporium.core.contracts.messages.cache_requests import (
     Stored,
 )
 from emporium.core.contracts.messages.catalog_requests import (
-    AskDigest,
     AskLedgerLength,
     ChangeItem,
     ItemChanged,
@@ -41,10 +48,9 @@ from emporium.core.contracts.messages.catalog_requests import (
     TakeRefused,
 )
 from emporium.core.contracts.messages.failures import LevelTooLow, Malformed
-from emporium.core.contracts.messages.fault_requests import ChangeFaults, FaultsInForce
+from emporium.core.contracts.messages.fault_requests import ChangeFaults, DiskAndLinkFaults
 from emporium.core.contracts.messages.offers import ReadOffers
 from emporium.core.contracts.messages.order_requests import (
-    AskOrderDigest,
     FindPurchase,
     OrderDigest,
     OrderFound,
@@ -170,9 +176,11 @@ class FakeStore:
             case PutCache():
                 return Stored(stored=False)
             case ChangeFaults(rules=rules):
-                return FaultsInForce(role, replica, rules)
-            case AskDigest() | AskOrderDigest():
-                return self.digest(role, replica)
+                return DiskAndLinkFaults(role, replica, rules, 0.0)
+            case AskSummary():
+                return self._summary(role, replica)
+            case AskItemCounts(after=after, limit=limit):
+                return self._counts(after, limit)
             case ChooseLeader(replica=chosen):  # replica 0 leads, and the others can't
                 refusal = ChangeRefused(NOT_READY, f"replica {chosen} is no voter", 0)
                 return refusal if chosen else LeaderChosen(1)
@@ -195,6 +203,20 @@ class FakeStore:
         if role == "order":
             return OrderDigest(INDEX, f"orders{own}", *ledger)
         return StateDigest(INDEX, f"state{own}", *ledger, 0, 0)
+
+    def _summary(self, role: str, replica: int) -> StateSummary:
+        state = self.digest(role, replica)
+        totals = TotalsAt(self.last_number, state.chain, state.items)
+        items = len(self.items) if role == "catalog" else 0
+        return StateSummary(((INDEX, state.digest),), (totals,), items)
+
+    def _counts(self, after: str, limit: int) -> ItemCountsPage | Malformed:
+        items = json.loads(self.digest("catalog", 0).items)
+        if after and after not in items:
+            return Malformed("after", "is no item of this list")
+        rest = list(items)[list(items).index(after) + 1 if after else 0 :]
+        page = tuple(ItemCounts(item, **items[item], held=0) for item in rest[:limit])
+        return ItemCountsPage(page, page[-1].item if rest[limit:] else "")
 
     def buy(self, item: str, quantity: int, side: str, key: str) -> object:
         """Buy or sell, once for each idempotency key."""

@@ -45,7 +45,7 @@ def replica_of(
     replica = FakeReplica(store, role)
     limits = web.Limits(1_024, TOKEN, orders_private=private)
     dependencies = ReplicaDependencies(role, replica, limits)
-    app = create_app(dependencies, find_edition(edition, dialect=dialect), None)
+    app = create_app(dependencies, find_edition(edition, dialect=dialect))
     return app.test_client(), replica
 
 

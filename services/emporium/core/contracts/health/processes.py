@@ -17,9 +17,8 @@ STARTING: Final = "starting"
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """The reported status of one process. The fields are named as in a replica's status. Older
-    releases do not report every field, so each default is a value from which no problem is
-    diagnosed."""
+    """The reported status of one process. The fields are named as in a replica's status. No
+    process reports every field, so each default is a value from which no problem is diagnosed."""
 
     role: str
     id: int

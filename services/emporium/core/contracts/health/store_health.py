@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 @dataclass(frozen=True, slots=True)
 class HealthProblem:
     """A fault that `text` describes. `processes` names the affected processes (for a link, its two
-    ends) or the affected group. `ms` is a slow link's round-trip time, or a slow disk's sync time.
-    Frontends before 0.5.0 report no `severity` and `remedy`."""
+    ends) or the affected group. `ms` is a slow link's round-trip time, or a slow disk's sync
+    time."""
 
     kind: str
     processes: tuple[str, ...]

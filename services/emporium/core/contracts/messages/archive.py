@@ -39,14 +39,14 @@ class ReadRows(Struct, frozen=True):
     last: int = 0
     report: bool = False
     problem: str = ""
-    archiver: str = ""  # the sender's id; release 0.3.0 lacks this field and those below
+    archiver: str = ""  # the sender's id
     uploading: bool = False  # the archive grows despite the `problem`
     # Log time of the archiver's last successful verification of the archive, or 0.
     verified: int = 0
     failures: int = 0  # this archiver's failures since its start, including repaired objects
     counted: int = 0  # how many of `failures` the archiver has already reported to a leader
     # An encoded `RowProof`: the number and hash of an archived row, from which the leader can
-    # detect that it has lost rows. Releases before 0.6.0 lack this field.
+    # detect that it has lost rows.
     proof: str = ""
 
 
@@ -63,8 +63,8 @@ class RowPage(Struct, frozen=True):
     inherited: int
     began: int  # the time of the first row that this group wrote itself, or `now` if there is none
     store: StoreInfo
-    # The time since any archiver last reported success to this leader; None from a 0.3.0 leader.
-    silent_ms: int | None = None
+    # The time since any archiver last reported success to this leader.
+    silent_ms: int = 0
     clock_shift: int = 0
     reset_row: int = 0  # the row of the newest clock reset
 

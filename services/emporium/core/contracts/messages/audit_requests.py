@@ -12,8 +12,6 @@ from emporium.core.contracts.messages.events import OrderChange, Part
 from emporium.core.contracts.messages.order_requests import OrderDigest
 from emporium.core.replication.wire import Int64, Record
 
-MESSAGE_VERSION: Final = 5
-"""The first message version with these records. They can be used at any feature level."""
 MAX_PAGE_ITEMS: Final = 2_000
 MAX_SUMMARY_ROWS: Final = 64
 
@@ -97,8 +95,7 @@ class ColumnCopy:
 @dataclass(frozen=True, slots=True)
 class CopyDigest:
     """Read a replica's state digest and a copy of its item totals. The caller's thread formats the
-    totals, whereas AskDigest and AskOrderDigest make the replica format them during a step.
-    Response: DigestCopy."""
+    totals, which would take too long for a step. Response: DigestCopy."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,10 +11,7 @@ from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.replication.wire import Int64, Record
 
 REQUEST_FAILED: Final = Unavailable("an internal error occurred; see the replica's log")
-"""The response to a request whose handler raised an unexpected error (HTTP 500). It reuses
-`Unavailable`, because earlier releases could not decode a new record type."""
-ENTRY_VERSION: Final = 10
-"""The first message version that knows `EntryFailed`."""
+"""The response to a request whose handler raised an unexpected error (HTTP 500)."""
 CANNOT_APPLY: Final = "cannot apply log entry"
 """CLI commands search a replica's log file for this text to learn why it exited, so it must never
 change."""

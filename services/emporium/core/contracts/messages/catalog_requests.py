@@ -297,10 +297,6 @@ class LedgerLength(Record, frozen=True):
     length: Int64
 
 
-class AskDigest(Record, frozen=True):
-    """Read the digest of the state at this replica (`emporium verify`). Response: StateDigest."""
-
-
 class StateDigest(Record, frozen=True):
     """A catalog replica's state. Replicas at the same `applied` index have the same `digest`.
 

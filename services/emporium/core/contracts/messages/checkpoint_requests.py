@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from emporium.core.replication.wire import Int64, Record
-
-MESSAGE_VERSION: Final = 4
-"""The first message version with these records. They can be used at any feature level."""
 
 
 class AskCheckpoints(Record, frozen=True):

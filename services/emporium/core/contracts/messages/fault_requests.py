@@ -6,8 +6,6 @@ from typing import Final
 
 from emporium.core.replication.wire import Int64, Record
 
-DISK_FAULTS_VERSION: Final = 6
-"""The first message version that knows `SlowDisk` and `DiskAndLinkFaults`."""
 MAX_DISK_DELAY_MS: Final = 2_000
 """The longest delay that `SlowDisk` may add to a write. It is bounded because a replica may finish
 several delayed writes before it reads the request that removes the fault."""
@@ -31,16 +29,8 @@ class StreamFault(Record, frozen=True):
 
 class ChangeFaults(Record, frozen=True):
     """Add these faults to a replica's outgoing messages. Empty `rules` remove all of its link
-    faults and its disk delay. Response: FaultsInForce."""
+    faults and its disk delay. Response: DiskAndLinkFaults."""
 
-    rules: tuple[StreamFault, ...]
-
-
-class FaultsInForce(Record, frozen=True):
-    """A replica's active link faults, which it reports to the frontends while there are any."""
-
-    role: str
-    replica: Int64
     rules: tuple[StreamFault, ...]
 
 
@@ -50,8 +40,11 @@ class SlowDisk(Record, frozen=True):
     delay_ms: float
 
 
-class DiskAndLinkFaults(FaultsInForce, frozen=True):
-    """A replica's link faults and its disk delay. It is sent instead of FaultsInForce from message
-    version DISK_FAULTS_VERSION on, so it also shows that the replica accepts SlowDisk."""
+class DiskAndLinkFaults(Record, frozen=True):
+    """A replica's link faults and its disk delay, which it reports to the frontends while there are
+    any."""
 
+    role: str
+    replica: Int64
+    rules: tuple[StreamFault, ...]
     disk_delay_ms: float

@@ -20,8 +20,6 @@ UNFINISHED: Final = "; retry"
 class PrepareCount(Record, frozen=True):
     """Asks any catalog replica to count a page of rows in advance. Response: `CountProgress`."""
 
-    min_version = 12
-
 
 class CountProgress(Record, frozen=True):
     """The share of the ledger that is counted. It is COMPLETE only if no row remains."""

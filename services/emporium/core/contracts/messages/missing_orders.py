@@ -11,15 +11,14 @@ from typing import Final
 
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.roles import GROUPS
-from emporium.core.replication.snapshots.proofs import PROOFS_VERSION, RowProof
+from emporium.core.replication.snapshots.proofs import RowProof
 from emporium.core.replication.wire import Record
 
 ORDERS_MISSING: Final = Unavailable(
     "the store accepts no writes, because committed orders or changes are missing"
 )
-"""The response to every write while orders are missing. It reuses `Unavailable`, because earlier
-releases could not decode a new record type. Other processes recognize it by its text, which must
-therefore never change."""
+"""The response to every write while orders are missing. Other processes recognize it by its text,
+which must therefore never change."""
 ARCHIVE: Final = "archive"
 """The source name that means the archive as a whole. It is used when no single archived history is
 known to have all changes."""
@@ -28,8 +27,6 @@ PROCEDURE: Final = 'see "Missing orders" in docs/operating/recovery.md'
 
 class ResumeSales(Record, frozen=True):
     """Asks the catalog's leader to sell without the missing rows. Response: `AbandonedSources`."""
-
-    min_version = PROOFS_VERSION
 
     dry_run: bool
 

@@ -101,10 +101,6 @@ class SalesRecorded(Record, frozen=True):
     watermark: Int64
 
 
-class AskOrderDigest(Record, frozen=True):
-    """Read the digest of the orders at this replica. Response: OrderDigest."""
-
-
 class OrderDigest(Record, frozen=True):
     """An order replica's state. Replicas at the same `applied` index have the same `digest`.
 

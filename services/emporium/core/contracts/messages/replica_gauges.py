@@ -7,13 +7,6 @@ from typing import Any, Final
 
 from emporium.core.replication.wire import Int64, Record
 
-GAUGES_VERSION: Final = 8
-"""The first message version that knows `ReplicaGauges`. It can be sent at any feature level."""
-CAPACITY_VERSION: Final = 10
-"""The first message version with `VerifiedArchiveGauges`, `CapacityGauges`, `LedgerCopy` and
-`ReplicaConfiguration`."""
-CONDITION_VERSION: Final = 11
-"""The first message version with `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
 """The interval at which a replica checks its gauges for changes. It is short, because after a
 failover the frontends need the new leader's gauges to assess the store's health."""
@@ -34,19 +27,13 @@ class ReplicaGauges(Record, frozen=True):
     clock_offset_seconds: float
 
 
-class ArchiveGauges(ReplicaGauges, frozen=True):
-    """Adds the archive's lag and current problem. The catalog's leader sends it instead of
-    ReplicaGauges if the store has an archive."""
+class VerifiedArchiveGauges(ReplicaGauges, frozen=True):
+    """Adds the archive's lag, its current problem and the time of its last verification. The
+    catalog's leader sends it instead of ReplicaGauges if the store has an archive."""
 
     archive_lag_seconds: float
     archive_lag_rows: Int64
     archive_problem: str
-
-
-class VerifiedArchiveGauges(ArchiveGauges, frozen=True):
-    """Adds the time of the archive's last verification. It is sent instead of ArchiveGauges to
-    frontends with message version `CAPACITY_VERSION` or newer."""
-
     archive_verified_at: Int64 | None
 
 
@@ -91,8 +78,7 @@ class ReplicaCondition(Record, frozen=True):
 
 class CatalogCondition(ReplicaCondition, frozen=True):
     """Adds the name of the replica or archived history that has orders which the catalog lacks. A
-    catalog replica sends it instead of ReplicaCondition from message version `PROOFS_VERSION`
-    on."""
+    catalog replica sends it instead of ReplicaCondition."""
 
     missing_orders: str = ""
 

@@ -140,8 +140,6 @@ class ListUsers(Record, frozen=True):
     """Like QueryTopic, for the items whose `uses` name any of the items `used`. Response:
     ItemList."""
 
-    min_version = 12
-
     used: tuple[str, ...]
     read: str
     after: str = ""

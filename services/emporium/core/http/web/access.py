@@ -175,8 +175,6 @@ def require_archiver(limits: Limits) -> None:
         if hmac.compare_digest(given, f"Bearer {archive_token(each)}".encode()):
             environ[_CHECKED] = limits, Holder(ARCHIVER, "")
             return
-    # Keep this message different from the message of `require`. An archiver that gets that message
-    # assumes a replica of release 0.3.0, and retries with the operator token.
     if not has(limits, OPERATOR):
         raise errors.Unauthorized("this route requires the archive token or the operator token")
 

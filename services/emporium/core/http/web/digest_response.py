@@ -13,6 +13,7 @@ from emporium.core.contracts.messages.audit_requests import (
     MAX_SUMMARY_ROWS,
     AskSummary,
     ColumnCopy,
+    CopyDigest,
     DigestCopy,
 )
 from emporium.core.http.web import web
@@ -24,7 +25,7 @@ _NO_STORE: Final = {"Cache-Control": "no-store"}
 _ROW: Final = re.compile("[0-9]{1,18}")
 
 
-def digest_response(ask: Callable[[object], object], ask_digest: object) -> Response:
+def digest_response(ask: Callable[[object], object]) -> Response:
     """Respond with the replica's state digest and all its items.
 
     With the query parameter `summary`, respond with a constant-size summary instead. That parameter
@@ -32,7 +33,7 @@ def digest_response(ask: Callable[[object], object], ask_digest: object) -> Resp
     may be empty. Raises BadRequest and NotServing.
     """
     rows = web.parameters("summary").get("summary")
-    found = ask(ask_digest if rows is None else AskSummary(_rows(rows)))
+    found = ask(CopyDigest() if rows is None else AskSummary(_rows(rows)))
     if isinstance(found, DigestCopy):
         return Response(_chunks(found), 200, _NO_STORE, content_type="application/json")
     if not isinstance(found, msgspec.Struct):

@@ -24,7 +24,7 @@ class SignInRequired(errors.Unauthorized):
     """The request has no valid token. The web UI recognizes this error by its `reason`, and asks
     for a token."""
 
-    title = "Private store"  # the web UI of 0.5.0 matches the title instead
+    title = "Private store"
 
     def members(self) -> dict[str, str | int]:
         """Return the extra field of the error response, by which the web UI recognizes it."""

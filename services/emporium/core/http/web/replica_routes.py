@@ -101,10 +101,8 @@ def require_up(replica: Replica) -> None:
         raise errors.NotServing(f"this replica is {replica.status().get('starting', 'shut down')}")
 
 
-def blueprint(
-    replica: Replica, limits: web.Limits, ask_digest: object, timeout_ms: float
-) -> Blueprint:
-    """Build the routes. `ask_digest` is the message that asks this replica for its state digest."""
+def blueprint(replica: Replica, limits: web.Limits, timeout_ms: float) -> Blueprint:
+    """Build the routes."""
     routes = Blueprint("replica", __name__)
 
     @routes.get("/v1/status")
@@ -116,7 +114,7 @@ def blueprint(
     @routes.get("/v1/digest")
     def show_digest() -> Response:
         web.require_operator(limits)
-        return digest_response(lambda query: replica.ask(query, timeout_ms)[0], ask_digest)
+        return digest_response(lambda query: replica.ask(query, timeout_ms)[0])
 
     _add_voter_routes(routes, replica, limits, timeout_ms)
     if not limits.controls:

@@ -7,14 +7,9 @@ reported ready, a rolling update would stop 0 next, and the remaining two could 
 
 from __future__ import annotations
 
-from typing import Final
-
 from emporium.core.replication.heartbeats.links import Links
 from emporium.core.replication.heartbeats.vital_signs import UNREACHABLE
 from emporium.core.replication.state import ReplicaState
-
-MAX_MISSED_REPORTS: Final = 3
-"""A leader that is heard for this long without vitals runs a release that sends none."""
 
 
 class Rejoining:
@@ -23,7 +18,6 @@ class Rejoining:
     def __init__(self, replica: ReplicaState, links: Links) -> None:
         self._replica, self._links = replica, links
         self._deadline = replica.now + replica.settings.address_wait_ms
-        self._missed_reports = 0
         if replica.settings.address_wait_ms:
             replica.awaited = ("the leader",)
 
@@ -39,7 +33,3 @@ class Rejoining:
             reached = {(e.role, e.replica) for e in leader.links if e.round_trip_ms < UNREACHABLE}
             missing = reached - links.answered() - {links.own}
             replica.awaited = tuple(f"{role}-{number}" for role, number in sorted(missing))
-        elif replica.serving:
-            self._missed_reports += 1
-            if self._missed_reports > MAX_MISSED_REPORTS:
-                replica.awaited = ()

@@ -9,8 +9,6 @@ from typing import Final
 
 from emporium.core.replication.wire import Int64, Record
 
-VITALS_VERSION: Final = 6
-"""The first message version that knows `Vitals`."""
 UNREACHABLE: Final = 1e9
 """The round-trip time of a link that is down, in ms. JSON has no infinity."""
 # The interval between two reports, as a fraction of the failure timeout.

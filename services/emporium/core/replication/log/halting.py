@@ -38,8 +38,6 @@ class CheckMatch(Record, frozen=True):
     has no such entry.
     """
 
-    min_version = 11
-
     epoch: Int64
     incarnation: str
     index: Int64

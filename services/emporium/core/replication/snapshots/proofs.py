@@ -19,9 +19,6 @@ from msgspec import Meta
 
 from emporium.core.replication.wire import Int64, Record
 
-PROOFS_VERSION: Final = 12
-"""The first message version that has `RowProof` and `KnownProofs`. Both can be sent at any
-feature level."""
 UNCHECKED: Final = 0
 """No leader has checked the proof yet. A replica that lacks the row may just be lagging."""
 MISSING: Final = 1
@@ -39,8 +36,6 @@ class RowProof(Record, frozen=True):
     the row.
     """
 
-    min_version = PROOFS_VERSION
-
     group: str
     witness: str
     # Restricted to safe characters, because it appears in the commands shown to operators.
@@ -52,8 +47,6 @@ class RowProof(Record, frozen=True):
 
 class KnownProofs(Record, frozen=True):
     """The list of a replica's proofs, as it is sent to peers and stored on disk."""
-
-    min_version = PROOFS_VERSION
 
     proofs: tuple[RowProof, ...]
 

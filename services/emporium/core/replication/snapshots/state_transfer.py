@@ -188,8 +188,7 @@ class StateTransfer:
         An earlier, unfinished transfer may have left rows on disk beyond this replica's applied
         state. If the source has fewer rows, it is lagging, for example after a restart, so continue
         after the last row that both have. Otherwise the leftover rows came from another group, so
-        start again after the last applied row. Also start there if the source runs an older
-        release, which reports 0 rows.
+        start again after the last applied row. Also start there if the source has no rows.
 
         Raises Halt if the source lacks a row of the local state that it must have.
         """

@@ -429,7 +429,7 @@ class Inventory:
         return [item.row() for item in self._items.values()]
 
     def text(self) -> str:
-        """The `COUNTS` of every item as JSON text, for `StateDigest`."""
+        """The `COUNTS` of every item as JSON text."""
         return dump({b.item: {n: getattr(b, n) for n in COUNTS} for b in self.all()})
 
     def _changed(self, item: Item, bought: int = 0, sold_back: int = 0, held: int = 0) -> None:

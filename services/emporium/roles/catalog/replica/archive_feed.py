@@ -98,10 +98,7 @@ class ArchiveFeed:
         previous, _ = others.pop(report.archiver, (ReadRows(), now))
         self._reports = dict([*others.items(), (report.archiver, (report, now))][-MAX_ARCHIVERS:])
         self._verified = max(self._verified, report.verified)
-        if report.archiver:
-            self._failures += max(report.failures - max(report.counted, previous.failures), 0)
-        else:  # an archiver of release 0.3.0 has no id, and sends one report per failure
-            self._failures += bool(report.problem)
+        self._failures += max(report.failures - max(report.counted, previous.failures), 0)
 
     def _recent(self, now: float) -> dict[str, tuple[ReadRows, float]]:
         return {

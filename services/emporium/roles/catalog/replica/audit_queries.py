@@ -4,23 +4,15 @@ from __future__ import annotations
 
 from typing import Final
 
-from msgspec.structs import replace
-
 from emporium.core.contracts.messages import audit_requests as audit
 from emporium.core.contracts.messages.capacity_counts import CapacityCountsPage
-from emporium.core.contracts.messages.catalog_requests import AskDigest, StateDigest
+from emporium.core.contracts.messages.catalog_requests import StateDigest
 from emporium.core.contracts.messages.failures import Malformed
 from emporium.roles.catalog.items.inventory import COUNTS
 from emporium.roles.catalog.items.restocker import RestockPlan
 from emporium.roles.catalog.state_machine import CatalogState
 
-QUERIES: Final = (
-    AskDigest,
-    audit.CopyDigest,
-    audit.CopyItems,
-    audit.AskSummary,
-    audit.AskItemCounts,
-)
+QUERIES: Final = (audit.CopyDigest, audit.CopyItems, audit.AskSummary, audit.AskItemCounts)
 
 
 def respond(
@@ -48,7 +40,5 @@ def respond(
     digest = StateDigest(
         applied, state.digest(), ledger.orders, state.ordering.book.chain, "", *rule
     )
-    if isinstance(query, AskDigest):
-        return replace(digest, items=inventory.text())
     names = ("item", *COUNTS, *(("held",) if state.has_events else ()))
     return audit.DigestCopy(digest, ledger.length, inventory.columns.copy(names))

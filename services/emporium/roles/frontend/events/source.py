@@ -50,7 +50,7 @@ class FeedSource:
         """Find the cursor that follows every acknowledged write. Raises FeatureNotEnabled,
         NotServing."""
         # This read fails until the baseline is recorded. From then on, the ledger's last row is the
-        # feed's last position. An order list names that row, also at replicas of older releases.
+        # feed's last position. An order list names that row.
         await self.read(Cursor())
         last = await self._reader.ask_async("order", ListOrdersAt(0, 1, "", 0, ""), LINEARIZABLE)
         if not isinstance(last, OrdersAt):

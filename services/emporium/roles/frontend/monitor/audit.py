@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -12,22 +11,19 @@ from msgspec.structs import astuple
 
 from emporium.core.contracts.messages.audit_requests import (
     MAX_PAGE_ITEMS,
-    MESSAGE_VERSION,
     AskItemCounts,
     AskSummary,
     ItemCountsPage,
     StateSummary,
 )
 from emporium.core.contracts.messages.capacity_counts import CapacityCountsPage
-from emporium.core.contracts.messages.catalog_requests import AskDigest, StateDigest
-from emporium.core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
-from emporium.core.ledger.compared_states import ComparedStates, item_errors
+from emporium.core.contracts.roles import GROUPS
+from emporium.core.ledger.compared_states import ComparedStates
 from emporium.core.ledger.compared_summaries import ComparedSummaries
 from emporium.core.ops.clock import SYSTEM, Clock
 from emporium.core.ops.errors import BadRequest, EmporiumError, NotServing
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 
-QUESTIONS: Final[Mapping[str, object]] = {"catalog": AskDigest(), "order": AskOrderDigest()}
 ANSWER_MS: Final = 1_000.0
 ROUNDS: Final = 20
 """The maximum number of query rounds per audit. Several may be needed: under load, replicas are
@@ -36,7 +32,6 @@ heartbeat."""
 PAUSE_MS: Final = 20.0
 FRESH_MS: Final = 1_000.0
 """An audit result is reused for this long."""
-COUNTS: Final = ("initial", "restocked", "bought", "sold_back", "stock")
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,25 +104,11 @@ class Audit:
 class Auditor:
     """Runs audits by querying the replicas. Thread-safe; one comparison runs at a time."""
 
-    def __init__(
-        self,
-        cluster: ClusterClient,
-        clock: Clock = SYSTEM,
-        versions: Callable[[], Mapping[str, int]] = dict,
-    ) -> None:
-        """`versions` returns the wire protocol version of each connected process, keyed by a name
-        such as catalog-0."""
+    def __init__(self, cluster: ClusterClient, clock: Clock = SYSTEM) -> None:
         self.last = Audit()
-        self._cluster, self._clock, self._versions = cluster, clock, versions
+        self._cluster, self._clock = cluster, clock
         self._lock = threading.Lock()
         self._made_at = -FRESH_MS
-
-    @property
-    def uses_summaries(self) -> bool:
-        """Whether replicas are compared by constant-size summaries. False while a replica of an
-        older release is connected, because it can only send all its items at once."""
-        versions = [v for name, v in self._versions().items() if name.startswith(tuple(QUESTIONS))]
-        return min(filter(None, versions), default=0) >= MESSAGE_VERSION
 
     def audit(self, after: str = "", limit: int = 0, continued: Audit | None = None) -> Audit:
         """Return the audit result with one page of items: up to `limit` items (0 means all) that
@@ -141,7 +122,7 @@ class Auditor:
             return self._with_items(continued, after, limit)
         with self._lock:
             if self._clock.now_ms() - self._made_at >= FRESH_MS:
-                self.last = self._by_summaries() if self.uses_summaries else self._by_digests()
+                self.last = self._compare()
                 self._made_at = self._clock.now_ms()
             audit = self.last
             if len(audit.items) < audit.item_count:
@@ -150,9 +131,9 @@ class Auditor:
                 audit = self.last = self._with_items(audit, "", 0)
         return _sliced(audit, after, limit)
 
-    def _by_summaries(self) -> Audit:
+    def _compare(self) -> Audit:
         compared = ComparedSummaries()
-        asked = {role: self._cluster.serving(role) for role in QUESTIONS}
+        asked = {role: self._cluster.serving(role) for role in GROUPS}
         for _ in range(ROUNDS):
             for role, replicas in asked.items():
                 responses = {n: self._call(role, n, AskSummary(compared.rows)) for n in replicas}
@@ -166,7 +147,8 @@ class Auditor:
             raise NotServing("no catalog replica returned its state digest")
         wrong = compared.states.differences or compared.mismatches
         agree = False if wrong else compared.groups_compared or None
-        return Audit((), self._replicas(compared.states), agree, compared.items)
+        sizes = {role: len(self._cluster.addresses(role)) for role in GROUPS}
+        return Audit((), tuple(_replicas(compared.states, sizes)), agree, compared.items)
 
     def _with_items(self, audit: Audit, after: str, limit: int) -> Audit:
         """Read the items page by page, from the most advanced replica that responds."""
@@ -186,44 +168,14 @@ class Auditor:
         raise NotServing("no catalog replica returned its items")
 
     def _call(self, role: str, replica: int, query: object) -> object:
-        """Send `query` to a replica and return the response, or None if the call fails or the
-        replica's release does not support the query. Raises BadRequest."""
-        if self._versions().get(f"{role}-{replica}", 0) < MESSAGE_VERSION:
-            return None
+        """Send `query` to a replica and return the response, or None if the call fails. Raises
+        BadRequest."""
         try:
             return self._cluster.call(role, replica, query, self._cluster.now_ms() + ANSWER_MS)[0]
         except BadRequest:
             raise
         except EmporiumError:
             return None
-
-    def _replicas(self, states: ComparedStates[str]) -> tuple[ReplicaAudit, ...]:
-        sizes = {role: len(self._cluster.addresses(role)) for role in QUESTIONS}
-        return tuple(_replicas(states, sizes))
-
-    def _by_digests(self) -> Audit:
-        states = ComparedStates[str]()
-        asked = [(role, replica) for role in QUESTIONS for replica in self._cluster.serving(role)]
-        for _ in range(ROUNDS):
-            asked = [each for each in asked if self._ask(*each, states)]
-            if states.common() and not states.alone():
-                break  # both groups and all replicas have been compared
-            self._clock.sleep_ms(PAUSE_MS)
-        items, agree = _compare_items(states)
-        return Audit(items, self._replicas(states), agree, len(items))
-
-    def _ask(self, role: str, replica: int, states: ComparedStates[str]) -> bool:
-        """Add a replica's digest to `states`, and return whether the replica responded."""
-        try:
-            deadline = self._cluster.now_ms() + ANSWER_MS
-            answer, _ = self._cluster.call(role, replica, QUESTIONS[role], deadline)
-        except EmporiumError:
-            return False
-        if isinstance(answer, StateDigest | OrderDigest):
-            length = answer.length if isinstance(answer, StateDigest) else answer.watermark
-            state = (answer.digest, length, answer.chain)
-            states.add(role, f"{role}-{replica}", answer.applied, state, answer.items)
-        return True
 
 
 def _sliced(audit: Audit, after: str, limit: int) -> Audit:
@@ -237,29 +189,6 @@ def _sliced(audit: Audit, after: str, limit: int) -> Audit:
     end = start + (limit or len(items))
     cursor = items[end - 1].item if end < len(items) else ""
     return replace(audit, items=items[start:end], next=cursor)
-
-
-def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], bool | None]:
-    """Compare the catalog's stock movements with the order group's totals. Returns the audited
-    items, and the value of `Audit.books_agree`.
-
-    Uses the latest ledger position at which both groups were sampled, or else the latest sample of
-    the catalog. Raises NotServing if no catalog replica responded.
-    """
-    common = states.common()
-    known = common or [length for length, of in states.inventories.items() if of["catalog"]]
-    if not known:
-        raise NotServing("no catalog replica returned its state digest")
-    stocks, sums = (
-        # The replicas usually send identical JSON, so parse each distinct text once.
-        [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]
-        for texts in states.inventories[max(known)].values()
-    )
-    wrong = states.differences or any(any(item_errors(a, b)) for a in stocks for b in sums)
-    items = [
-        ItemAudit(item, *(counts[each] for each in COUNTS)) for item, counts in stocks[-1].items()
-    ]
-    return tuple(items), False if wrong else True if common else None
 
 
 def _replicas(states: ComparedStates[str], sizes: dict[str, int]) -> Iterator[ReplicaAudit]:

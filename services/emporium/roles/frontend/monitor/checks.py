@@ -24,7 +24,7 @@ from emporium.core.ops.clock import SYSTEM, Clock
 from emporium.core.ops.errors import EmporiumError, NotServing
 from emporium.core.ops.ticker import Ticker
 from emporium.roles.frontend.monitor.audit import Audit, Auditor
-from emporium.roles.frontend.monitor.divergence import MAX_AUDITED_ITEMS, DivergenceMonitor
+from emporium.roles.frontend.monitor.divergence import DivergenceMonitor
 from emporium.roles.frontend.routing.reading import Reader
 
 PERIOD_MS: Final = 1_000.0
@@ -112,16 +112,7 @@ class Checks:
 
     def _audit(self) -> Audit:
         """Run an audit if one is due, and return the latest audit result. Raises EmporiumError."""
-        states = object()
-        if self._monitor is not None:
-            if self._monitor.items is None:
-                raise NotServing("no catalog replica has reported its size")
-            if self._monitor.items > MAX_AUDITED_ITEMS and not self.auditor.uses_summaries:
-                # Skip the audit, because sending all items would stall a replica of an older
-                # release. Overselling is still caught: a replica stops when its stock invariant
-                # breaks (`catalog/items/inventory.py`).
-                return Audit()
-            states = self._monitor.states()
+        states = object() if self._monitor is None else self._monitor.states()
         now, audit = self._clock.now_ms(), self.auditor.last
         due = now - self._audited_at >= max(AUDIT_MS, AUDIT_SHARE * self._audit_ms)
         if due and (states != self._audited_states or audit.good is None):

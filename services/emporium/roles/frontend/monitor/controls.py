@@ -16,7 +16,6 @@ from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,
-    FaultsInForce,
     SlowDisk,
     StreamFault,
 )
@@ -172,13 +171,6 @@ class Controls:
             raise BadRequest("from", "from applies only to cut and delay")
         if delay_ms > MAX_DISK_DELAY_MS:
             raise BadRequest("ms", f"ms must be from 1 to {MAX_DISK_DELAY_MS} for slow-disk")
-        # A replica of an older release would close the stream on receiving `SlowDisk`. So first
-        # send a fault rule that has no effect: only a replica that supports `SlowDisk` responds
-        # with `DiskAndLinkFaults`.
-        no_change = ChangeFaults((StreamFault(target, cut=False, delay_ms=0.0),))
-        current = self._change({target: no_change}, target, timeout_ms)[target]
-        if not isinstance(current, DiskAndLinkFaults):
-            raise FaultRefused(f"{target} runs an older release that does not support slow-disk")
         self._change({target: SlowDisk(delay_ms)}, target, timeout_ms)
 
     def _heal(self, target: str, timeout_ms: float) -> None:
@@ -195,10 +187,10 @@ class Controls:
 
     def _change(
         self, wanted: Mapping[str, ChangeFaults | SlowDisk], needed: str, timeout_ms: float
-    ) -> dict[str, FaultsInForce]:
-        """Send each replica its request and return the responses. Only the replica named `needed`
-        must respond. The others may be dead, and then have no faults to change."""
-        replicas, responses = self._replicas(), {}
+    ) -> None:
+        """Send each replica its request. Only the replica named `needed` must respond. The others
+        may be dead, and then have no faults to change."""
+        replicas = self._replicas()
         for name, change in wanted.items():
             try:
                 answer = self._call(*replicas[name], change, timeout_ms)
@@ -208,10 +200,8 @@ class Controls:
                         f"cannot change the faults of {name}: {error.detail}"
                     ) from None
             else:
-                if not isinstance(answer, FaultsInForce):
+                if not isinstance(answer, DiskAndLinkFaults):
                     raise FaultRefused(f"unexpected {type(answer).__name__} from {name}")
-                responses[name] = answer
-        return responses
 
     def _call(self, role: str, replica: int, change: object, timeout_ms: float) -> object:
         """Send a fault request, with retries. A slow disk write can delay the replica's heartbeats,

@@ -7,37 +7,26 @@ check transfers no items, works under any load, and needs no leader.
 from __future__ import annotations
 
 import contextlib
-import json
-import math
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from emporium.core.contracts.messages.catalog_requests import StateDigest
 from emporium.core.contracts.messages.checkpoint_requests import (
-    MESSAGE_VERSION,
     AskCheckpoints,
     CheckpointReport,
 )
-from emporium.core.contracts.messages.order_requests import OrderDigest
 from emporium.core.ledger.digest_votes import DigestVotes
 from emporium.core.ops.clock import SYSTEM, Clock
 from emporium.core.ops.errors import EmporiumError
 from emporium.core.ops.telemetry import logs
 from emporium.core.ops.telemetry.metrics import FrontendMetrics
 from emporium.core.ops.ticker import Ticker
-from emporium.roles.frontend.monitor.audit import ANSWER_MS, QUESTIONS
+from emporium.roles.frontend.monitor.audit import ANSWER_MS
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 
 PERIOD_MS: Final = 2_000.0
-STARTUP_PERIOD_MS: Final = 500.0
-MAX_AUDITED_ITEMS: Final = 10_000
-"""The largest catalog for which replicas of older releases are checked. They send all items at
-once, so a larger catalog would stall them."""
-FULL_DIGEST_BACKOFF: Final = 100
-"""After a query that transfers all items, the next one waits this many times its duration."""
 
 Row = Mapping[str, Any]
 _log = logs.logger("cluster")
@@ -65,23 +54,15 @@ class _Replica:
     name: str
     role: str
     report: CheckpointReport
-    full_digest_due: float = -math.inf
 
 
 class DivergenceMonitor:
-    """Runs the divergence check in its own thread. Any thread may read `found` and `items`."""
+    """Runs the divergence check in its own thread. Any thread may read `found`."""
 
-    def __init__(
-        self,
-        cluster: ClusterClient,
-        versions: Callable[[], Mapping[str, int]],
-        clock: Clock = SYSTEM,
-    ) -> None:
-        """`versions` returns the message version of each connected process, by name."""
+    def __init__(self, cluster: ClusterClient, clock: Clock = SYSTEM) -> None:
         self.found = Divergence()
-        self.items: int | None = None  # the catalog's size, once a replica has reported it
         self.ticker = Ticker("divergence", self._tick, clock)
-        self._cluster, self._versions, self._clock = cluster, versions, clock
+        self._cluster = cluster
         self._replicas: dict[str, _Replica] = {}  # by name and incarnation
         self._votes: defaultdict[tuple[str, str], DigestVotes] = defaultdict(DigestVotes)
 
@@ -107,8 +88,6 @@ class DivergenceMonitor:
                 with contextlib.suppress(EmporiumError):
                     self._query(replicas[key], row)
         self._replicas = replicas
-        catalogs = [each.report for each in replicas.values() if each.role == "catalog"]
-        self.items = max((each.items for each in catalogs if each.digests), default=self.items)
         diverged = self._compare()
         if diverged != self.found.diverged:
             if diverged:
@@ -120,38 +99,16 @@ class DivergenceMonitor:
 
     def _tick(self) -> float:
         self.check()
-        return STARTUP_PERIOD_MS if self.items is None else PERIOD_MS
+        return PERIOD_MS
 
     def _diverged(self, name: str) -> bool:
         return name in self.found.diverged
 
     def _query(self, replica: _Replica, row: Row) -> None:
-        version = self._versions().get(replica.name, 0)
-        if version >= MESSAGE_VERSION:
-            report = self._call(row, AskCheckpoints())
-            if isinstance(report, CheckpointReport):
-                replica.report = report
-        elif version and (self.items or 0) <= MAX_AUDITED_ITEMS:
-            self._query_full_digest(replica, row)
-
-    def _query_full_digest(self, replica: _Replica, row: Row) -> None:
-        """Fetch the current digest from a replica of an older release, which has no checkpoints.
-        Its response includes all items, so `FULL_DIGEST_BACKOFF` throttles these queries."""
-        started = self._clock.now_ms()
-        if started < replica.full_digest_due or row["commit_index"] in dict(replica.report.digests):
-            return
-        try:
-            state = self._call(row, QUESTIONS[replica.role])
-        finally:
-            duration = self._clock.now_ms() - started
-            replica.full_digest_due = started + FULL_DIGEST_BACKOFF * duration
-        if isinstance(state, StateDigest | OrderDigest) and state.applied:
-            digests, items = ((state.applied, state.digest),), len(json.loads(state.items))
-            replica.report = CheckpointReport(row["group"], digests, items=items)
-
-    def _call(self, row: Row, query: object) -> object:
         deadline = self._cluster.now_ms() + ANSWER_MS
-        return self._cluster.call(row["role"], row["id"], query, deadline)[0]
+        report, _ = self._cluster.call(row["role"], row["id"], AskCheckpoints(), deadline)
+        if isinstance(report, CheckpointReport):
+            replica.report = report
 
     def _compare(self) -> tuple[str, ...]:
         """The names of the diverged replicas. Only replicas with the same group id are compared,

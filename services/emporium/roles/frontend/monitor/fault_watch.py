@@ -14,7 +14,6 @@ from msgspec.structs import asdict
 
 from emporium.core.contracts.messages.fault_requests import (
     DiskAndLinkFaults,
-    FaultsInForce,
     StreamFault,
 )
 from emporium.core.contracts.messages.replica_gauges import (
@@ -85,10 +84,10 @@ class FaultWatch:
         elif isinstance(record, LedgerCopy):
             valid_ms = _GAUGES_VALID_MS if record.unfinished else 0
             self._copying_until[_role, _replica] = self._clock.now_ms() + valid_ms
-        if not isinstance(record, FaultsInForce):
+        if not isinstance(record, DiskAndLinkFaults):
             return
         who = (record.role, record.replica)
-        disk_ms = record.disk_delay_ms if isinstance(record, DiskAndLinkFaults) else 0.0
+        disk_ms = record.disk_delay_ms
         with self._lock:
             before = self._in_force(*who)
             after = self._reports[who] = _Report(record.rules, disk_ms, self._clock.now_ms())

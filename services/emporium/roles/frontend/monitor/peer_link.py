@@ -17,7 +17,7 @@ from emporium.core.net.internal_server import InternalServer
 from emporium.core.net.streams import Stream
 from emporium.core.ops.clock import SYSTEM
 from emporium.roles.frontend.monitor.peers import FRONTEND, Peers
-from emporium.roles.frontend.monitor.readiness import DEGRADED_VERSION, DegradedReport
+from emporium.roles.frontend.monitor.readiness import DegradedReport
 
 
 class PeerStreams:
@@ -47,10 +47,7 @@ class PeerStreams:
 
     def send(self, replica: int, report: FrontendReport) -> None:
         """Send this frontend's periodic report to the frontend `replica`, if it is connected."""
-        if self.degraded() and any(
-            each.peer == Peer(FRONTEND, replica) and each.version >= DEGRADED_VERSION
-            for each in self._connections.streams()
-        ):
+        if self.degraded():
             report = DegradedReport(*astuple(report))
         self._connections.send(FRONTEND, replica, report)
 

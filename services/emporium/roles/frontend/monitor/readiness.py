@@ -7,8 +7,6 @@ group therefore becomes unready only if the fault may be its own.
 
 from __future__ import annotations
 
-from typing import Final
-
 from emporium.core.contracts.messages.frontend_reports import FrontendReport
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.net import absences
@@ -16,9 +14,6 @@ from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.lifecycle import PROCESS
 from emporium.roles.frontend.monitor.peers import Peers
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
-
-DEGRADED_VERSION: Final = 11
-"""The first message version that knows `DegradedReport`."""
 
 
 class DegradedReport(FrontendReport, frozen=True):

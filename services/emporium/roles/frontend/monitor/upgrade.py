@@ -107,8 +107,7 @@ class Upgrade:
         try:
             response, _ = self.cluster.call("catalog", replica, PrepareCount(), deadline)
         except Unreachable:
-            # The replica is down, or runs release 0.5.0, which lacks `PrepareCount`. Skip it: it
-            # will count its orders when it applies the new level.
+            # The replica is down. It will count its orders when it applies the new level.
             return COMPLETE
         except (TimedOut, Abandoned, Overloaded):
             response = None

@@ -1,8 +1,7 @@
 """Chooses how a frontend reaches each group while links are down or slow (PROTOCOL 2.7).
 
 Like the `ClusterView` that owns it, this code does no I/O. It uses the replicas' *vitals*, their
-periodic reports about links and disks. Replicas of a release without vitals are always addressed
-directly.
+periodic reports about links and disks.
 """
 
 from __future__ import annotations

@@ -17,6 +17,8 @@ NEWEST_LEVELS = {
     "583c7883": 7,
     "7f5e88bf": 8,
 }
+# Messages that are never stored, and that 0.7.0 sends only to older releases.
+RETIRED = {"ArchiveGauges", "AskDigest", "AskOrderDigest", "FaultsInForce"}
 
 
 def layouts_of(release):
@@ -30,6 +32,7 @@ def test_no_released_record_has_changed(release):
     """Even a field with a default changes the hashes of stored rows. Add a new record instead."""
     released, current = layouts_of(release), layouts()
     assert "ItemState" in released
+    released = {name: layout for name, layout in released.items() if name not in RETIRED}
     for name in released.keys() & {"ItemAttributes", "OrderAttributes"}:
         # Attributes at their default are not encoded, so further ones may be appended.
         fields, _, options = released.pop(name).rpartition(")")

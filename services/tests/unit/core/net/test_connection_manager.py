@@ -17,7 +17,6 @@ from emporium.core.net.streams import Stream
 from emporium.core.ops.config.settings import read
 from emporium.core.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
 from emporium.core.ops.telemetry import logs
-from emporium.core.replication.heartbeats.vital_signs import VITALS_VERSION, Vitals
 from emporium.core.replication.messages import Heartbeat
 from tests.support.loopback import Listener, dialling, listening
 from tests.support.waiting import eventually, never
@@ -206,12 +205,16 @@ def test_the_catalog_dials_only_its_own_group_and_the_other_roles_dial_both_grou
     assert dialled["frontend"] == catalog | order | {("cache", 0)}
 
 
-def test_latency_reports_are_not_sent_to_a_peer_whose_message_version_is_too_old() -> None:
-    """Such a release would close the stream, for example after a rollback."""
-    vitals = Vitals("frontend", 0, 0.0, ())
-    with pair(None) as (listener, connections):
-        assert connections.send("catalog", 0, vitals)
-        connections.streams()[0].version = VITALS_VERSION - 1
-        assert not connections.send("catalog", 0, vitals)
-        assert connections.send("catalog", 0, QUERY)
-        eventually(lambda: listener.records == [vitals, QUERY], "the other records")
+def test_a_request_is_not_sent_to_a_peer_whose_message_version_lacks_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """That peer would close the stream."""
+    with pair(echo) as (listener, connections):
+        version = connections.streams()[0].version
+        monkeypatch.setattr(QueryItem, "min_version", version + 1)
+        with pytest.raises(Unreachable) as raised:
+            connections.call("catalog", 0, QUERY, 5000).wait(5000)
+        assert raised.value.definite
+        monkeypatch.setattr(QueryItem, "min_version", version)
+        assert connections.call("catalog", 0, QUERY, 5000).wait(5000)[0] == QUERY
+        assert len(listener.records) == 1

@@ -6,13 +6,12 @@ import pytest
 
 from emporium.core.net.decimals_proof import PricedCredentials
 from emporium.core.net.faults import FaultTable
-from emporium.core.net.frames import FrameError, Peer, Versions
+from emporium.core.net.frames import FrameError, Peer
 from emporium.core.net.handshake import Handshake
 from emporium.core.net.streams import Credentials
 
 YEN, EURO = (PricedCredentials((b"secret",), decimals=each) for each in (0, 2))
 ROTATING = PricedCredentials((b"new", b"secret"), decimals=0)
-RELEASED = Credentials((b"secret",), versions=Versions(9, 3))
 
 
 def connect(acceptor, connector):
@@ -28,9 +27,8 @@ def connect(acceptor, connector):
             stream.release()
 
 
-@pytest.mark.parametrize("other", [YEN, ROTATING, RELEASED])
-def test_peers_connect_if_their_price_decimals_match_or_one_is_too_old_to_state_them(other):
-    """Release 0.3.0 does not state its number of decimal places."""
+@pytest.mark.parametrize("other", [YEN, ROTATING])
+def test_peers_connect_if_their_price_decimals_match(other):
     connect(YEN, other)
     connect(other, YEN)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 
 import pytest
 
@@ -13,13 +12,11 @@ from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,
-    FaultsInForce,
     SlowDisk,
     StreamFault,
 )
 from emporium.core.net.connection_manager import ConnectionManager
 from emporium.core.net.faults import FaultTable
-from emporium.core.net.frames import Versions
 from emporium.core.net.streams import credentials_of
 from emporium.core.net.transport import Identity, StreamTransport
 from emporium.core.ops.clock import SYSTEM
@@ -31,7 +28,6 @@ class Link:
     """A frontend's connection to a replica."""
 
     def __init__(self, replica: StreamTransport, frontend: ConnectionManager) -> None:
-        self.table = replica.connections.faults
         self._replica, self._frontend = replica, frontend
         self._reports: list[object] = []
         frontend.on_message(lambda _role, _id, record: self._reports.append(record))
@@ -49,8 +45,8 @@ class Link:
 
 
 @contextmanager
-def linked(version: int = 6) -> Iterator[Link]:
-    """Connect a frontend whose newest message version is `version`."""
+def linked() -> Iterator[Link]:
+    """Connect a frontend to a replica."""
     credentials = credentials_of([SECRET])
     connections = ConnectionManager(
         CATALOG, {"catalog": {}}, credentials, FaultTable(str(CATALOG)), 250.0
@@ -59,8 +55,7 @@ def linked(version: int = 6) -> Iterator[Link]:
     replica = StreamTransport(identity, ("127.0.0.1", 0), connections, SYSTEM, lambda _: True)
     replica.start()
     try:
-        own = replace(credentials, versions=Versions(version, 3))
-        with dialling(replica.server.port, own) as frontend:
+        with dialling(replica.server.port) as frontend:
             yield Link(replica, frontend)
     finally:
         replica.close()
@@ -102,10 +97,3 @@ def test_a_replica_rejects_a_delay_above_the_maximum() -> None:
     with linked() as link:
         assert isinstance(link.ask(SlowDisk(MAX_DISK_DELAY_MS + 1)), Malformed)
         assert link.ask(SlowDisk(1)) == DiskAndLinkFaults("catalog", 0, (), 1)
-
-
-def test_an_older_frontend_gets_fault_reports_without_the_disk_delay_but_can_clear_it() -> None:
-    with linked(version=5) as link:
-        link.table.slow_disk(400)
-        assert link.report() == link.ask(ChangeFaults(())) == FaultsInForce("catalog", 0, ())
-        assert link.table.disk_delay_ms == 0

@@ -43,32 +43,30 @@ class FakeSocket:
     close = awake_ms = shut
 
 
-def stream_on(sock: FakeSocket, version: int = gathering.BATCH_VERSION) -> streams.Stream:
-    """A stream that has negotiated `version`."""
+def stream_on(sock: FakeSocket) -> streams.Stream:
+    """A stream that writes to `sock`."""
     pair = (authenticator(), authenticator())
     faults = FaultTable(str(FRONTEND))
-    return streams.Stream(cast("streams.FrameSocket", sock), CATALOG, version, pair, faults)
+    return streams.Stream(
+        cast("streams.FrameSocket", sock), CATALOG, frames.spoken().newest, pair, faults
+    )
 
 
-def received(sock: FakeSocket, version: int = gathering.BATCH_VERSION) -> list[object]:
+def received(sock: FakeSocket) -> list[object]:
     """The records that a peer reads from the written frames."""
     records: list[object] = []
-    stream_on(sock, version).read(lambda _, record: records.append(record))
+    stream_on(sock).read(lambda _, record: records.append(record))
     return records
 
 
-@pytest.mark.parametrize(("version", "frame_count"), [(7, 1), (6, len(CALLS))])
-def test_calls_are_batched_into_one_frame_only_if_the_peers_message_version_supports_it(
-    version: int, frame_count: int
-) -> None:
-    """Both a current and an older peer receive all calls in order."""
+def test_calls_are_batched_into_one_frame_and_arrive_in_order() -> None:
     sock = FakeSocket()
-    stream = stream_on(sock, version)
+    stream = stream_on(sock)
     with gathering.gathered():
         assert all(stream.send(call) for call in CALLS)
         assert not sock.writes
-    assert len(sock.writes) == frame_count
-    assert received(sock, version) == CALLS
+    assert len(sock.writes) == 1
+    assert received(sock) == CALLS
 
 
 def test_records_other_than_calls_are_written_without_delay() -> None:

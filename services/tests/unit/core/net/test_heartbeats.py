@@ -39,3 +39,17 @@ def test_outside_its_group_a_replica_sends_heartbeats_only_to_frontends_unless_i
     monkeypatch.setattr(transport.server, "streams", lambda: streams)
     transport.broadcast(replace(HEARTBEAT, role=role, leading=leading))
     assert heard == receivers
+
+
+def test_a_group_message_is_not_sent_to_a_replica_whose_message_version_lacks_it(monkeypatch):
+    """That replica would close the stream."""
+    own, heard = Peer("order", 0), []
+    connections = ConnectionManager(own, {"order": {}}, credentials_of([]), FaultTable(""), 250.0)
+    transport = StreamTransport(Identity(own, "i0", str), ("", 0), connections, SYSTEM, bool)
+    streams = [SimpleNamespace(peer=Peer("order", each), version=19 + each) for each in (1, 2)]
+    monkeypatch.setattr(connections, "streams", lambda: streams)
+    monkeypatch.setattr(connections, "send", lambda _role, replica, _: heard.append(replica))
+    monkeypatch.setattr(Heartbeat, "min_version", 21)
+    for replica in (1, 2):
+        transport.send(replica, HEARTBEAT)
+    assert heard == [2]

@@ -154,6 +154,13 @@ def test_an_unsupported_message_version_is_rejected_with_the_supported_range() -
         assert connection.recv(1) == b""
 
 
+def test_a_release_before_the_previous_one_is_rejected(caplog: pytest.LogCaptureFixture) -> None:
+    """Release 0.6.0 speaks the versions 3 to 12."""
+    with listening(speaking(12, 3)) as listener, dialling(listener.server.port) as connections:
+        eventually(lambda: re.search("catalog-0.*3 to 12.*too old", caplog.text), "a warning")
+        assert not connections.streams()
+
+
 def speaking(newest: int, oldest: int) -> Credentials:
     """The credentials of a program of other message versions."""
     return replace(credentials_of([SECRET]), versions=frames.Versions(newest, oldest))
@@ -187,8 +194,8 @@ def test_peers_agree_on_and_log_the_newest_common_message_version(
 @pytest.mark.parametrize(
     ("acceptor", "connector", "said"),
     [
-        ((1, 1), (2, 2), "1 to 1.*2 to 2"),
-        ((2, 2), (1, 1), "2 to 2.*1 to 1"),
+        ((1, 1), (2, 2), "1 to 1.*2 to 2.*the peer is too old"),
+        ((2, 2), (1, 1), "2 to 2.*1 to 1.*this process is too old"),
     ],
 )
 def test_peers_without_a_common_version_do_not_connect(

@@ -8,9 +8,6 @@ from unittest.mock import Mock
 import pytest
 
 from emporium.core.contracts.messages.replica_gauges import (
-    GAUGES_VERSION,
-    ArchiveGauges,
-    ReplicaCondition,
     ReplicaGauges,
 )
 from emporium.core.net.frames import Peer
@@ -23,10 +20,10 @@ from tests.support.in_memory.frontend import make_frontend
 STATUS = {"disk_free_bytes": 5, "disk_size_bytes": 9, "clock_offset_seconds": 1.5}
 
 
-def sent(status, role="frontend", version=GAUGES_VERSION):
+def sent(status, role="frontend"):
     """The records that a peer decodes."""
     records = []
-    stream = SimpleNamespace(peer=Peer(role, 0), version=version, send=records.append)
+    stream = SimpleNamespace(peer=Peer(role, 0), send=records.append, rows_requested_at=0)
     gauges.report(status, [stream])
     return [wire.decode(wire.encode(each)) for each in records]
 
@@ -48,47 +45,36 @@ def test_a_file_system_without_a_size_is_unknown(monkeypatch, size):
     assert gauges.disk_space("data") == {}
 
 
-def test_only_frontends_that_know_the_record_get_it():
-    """An older frontend would close the stream."""
-    assert sent(STATUS) == [ReplicaGauges(5, 9, 1.5)]
-    assert sent(STATUS, version=GAUGES_VERSION - 1) == sent(STATUS, "order") == []
-    assert sent(STATUS | {"overfull_items": 1}, version=9) == sent(STATUS)
-
-
-def test_an_older_frontend_learns_that_a_stopped_store_cannot_sell():
-    """It does not know the record with the reason."""
-    status = {"leading": True, "can_commit": True, "missing_orders": "catalog-1"}
-    assert gauges._condition(status, [], 11) == ReplicaCondition(can_commit=False)
+def test_only_frontends_get_the_gauges():
+    assert ReplicaGauges(5, 9, 1.5) in sent(STATUS)
+    assert sent(STATUS, "order") == []
 
 
 def test_the_cluster_document_has_the_reported_fields():
     """Unknown space is absent, not zero."""
     shop = make_frontend()
     for replica, status in enumerate((STATUS, {})):
-        shop.connections.tell(replica, *sent(status))
+        shop.connections.tell(replica, sent(status)[0])
     rows = shop.client.get("/v1/cluster").json["replicas"]
     shown = [{name: row[name] for name in STATUS if name in row} for row in rows]
     assert [each for each in shown if each] == [STATUS, {"clock_offset_seconds": 0}]
 
 
 def test_old_gauges_are_dropped():
-    """The replica may have been rolled back to a release that sends none."""
     clock = ManualClock()
     watch = FaultWatch(lambda _: None, 1_000, clock)
-    watch.received("order", 1, *sent(STATUS))
+    watch.received("order", 1, sent(STATUS)[0])
     assert watch.gauges("order", 1) == STATUS
     clock.advance(60_000)
     assert watch.gauges("order", 1) == {}
 
 
 @pytest.mark.parametrize("verified", [None, 7])
-def test_the_time_of_verification_goes_only_to_newer_frontends(verified):
-    """A frontend of 0.3.0 still gets the problem."""
+def test_the_time_of_verification_and_the_archives_problem_reach_the_frontend(verified):
     status = STATUS | {"archive_lag_seconds": 0.0, "archive_lag_rows": 0, "archive_problem": "bad"}
     status["archive_verified_at"] = verified
-    assert sent(status, version=9) == [ArchiveGauges(5, 9, 1.5, 0, 0, "bad")]
     watch = FaultWatch(lambda _: None, 1_000)
-    for record in sent(status, version=10):
+    for record in sent(status):
         watch.received("catalog", 1, record)
     assert watch.gauges("catalog", 1) == status
 
@@ -101,7 +87,7 @@ def test_nothing_sells_while_the_order_group_copies_the_ledger(role, copying):
     shop = make_frontend()
     steps = (1, copying, True), (0, copying, False), (0, {"up": False}, False), (0, {}, True)
     for replica, status, selling in steps:
-        for record, told in product(sent(status, version=10), shop.connections.message):
+        for record, told in product(sent(status), shop.connections.message):
             told(role, replica, record)
         assert shop.client.get("/v1/cluster").json["health"]["selling"] is selling
 
@@ -123,7 +109,7 @@ def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once)
     """A new frontend does not wait for the refresh either."""
     status = STATUS | {"role": "order", "commit": 7, "voters": [], "caught_up": True}
     status["can_commit"] = True
-    old, new = (Mock(peer=Peer("frontend", n), version=11, rows_requested_at=0) for n in (0, 1))
+    old, new = (Mock(peer=Peer("frontend", n), rows_requested_at=0) for n in (0, 1))
     reporter = gauges.Reporter(lambda: status)
 
     def reaches(*streams, refresh=False):

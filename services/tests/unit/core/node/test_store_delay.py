@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from emporium.core.contracts.messages.catalog_requests import AskDigest, QueryItem
+from emporium.core.contracts.messages.audit_requests import CopyDigest
+from emporium.core.contracts.messages.catalog_requests import QueryItem
 from emporium.core.contracts.messages.failures import Overloaded
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.contracts.rules.limits import LOCAL
@@ -53,7 +54,7 @@ def test_a_read_of_a_client_begins_after_the_delay() -> None:
 def test_what_replicas_ask_of_each_other_is_not_delayed() -> None:
     """A purchase has its delay at the order replica; the take that follows has none."""
     replica = catalog()
-    replica.ask(AskDigest())
+    replica.ask(CopyDigest())
     assert len(replica.context.take_said()) == 1
     replica.ask(take_stock("r1"))
     replica.commit()

@@ -17,7 +17,8 @@ from msgspec.structs import asdict, replace
 
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.messages import shop_requests as shop
-from emporium.core.contracts.messages.catalog_requests import AskDigest, ItemFound
+from emporium.core.contracts.messages.audit_requests import CopyDigest
+from emporium.core.contracts.messages.catalog_requests import ItemFound
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
 from emporium.core.contracts.messages.failures import LevelTooLow, OutcomeUnknown
 from emporium.core.replication.feature_levels import levels
@@ -31,6 +32,7 @@ from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.lab.workload import buyer as buyer_module
 from emporium.lab.workload.recording import LoadSettings
 from emporium.lab.workload.store import Store
+from emporium.roles.catalog.replica import audit_queries
 from tests.support.fakes import fakes
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import ReplicatedStore
@@ -106,8 +108,9 @@ class WiredCluster(FakeCluster):
 
     def digest(self, name):
         with self.store.lock:
-            state = self.shop.operate(AskDigest())
-        items = json.loads(state.items) if name.startswith("catalog") else {}
+            state = audit_queries.respond(self.shop.state, 0, CopyDigest(), None).digest
+            text = self.shop.state.inventory.text()
+        items = json.loads(text) if name.startswith("catalog") else {}
         return {**asdict(state), "items": items}
 
 

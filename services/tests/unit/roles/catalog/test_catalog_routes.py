@@ -9,7 +9,8 @@ import pytest
 from flask.testing import FlaskClient
 
 from emporium.contracts.activity import FaultHookCalled
-from emporium.core.contracts.messages.catalog_requests import AskDigest, StateDigest
+from emporium.core.contracts.messages.audit_requests import CopyDigest
+from emporium.core.contracts.messages.catalog_requests import StateDigest
 from emporium.core.contracts.messages.failures import NotLeader, Unavailable
 from emporium.core.http.web import web
 from emporium.core.node.app import ReplicaDependencies, create_app
@@ -25,13 +26,13 @@ def make(*, faults: bool = False) -> tuple[FlaskClient, FakeReplica, FakeStore]:
     store = FakeStore()
 
     def rule(role: str, replica: int, payload: object) -> object:
-        if isinstance(payload, AskDigest):
+        if isinstance(payload, CopyDigest):
             return StateDigest(9, "d", 1, "c", "{}")
         return store(role, replica, payload)
 
     replica = FakeReplica(rule)
     dependencies = ReplicaDependencies("catalog", replica, web.Limits(1_024, TOKEN, faults))
-    app = create_app(dependencies, find_edition("bookstore"), AskDigest())
+    app = create_app(dependencies, find_edition("bookstore"))
     return app.test_client(), replica, store
 
 

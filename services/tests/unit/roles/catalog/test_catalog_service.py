@@ -9,9 +9,9 @@ from unittest.mock import ANY
 
 import pytest
 
+from emporium.core.contracts.messages.audit_requests import CopyDigest, DigestCopy
 from emporium.core.contracts.messages.catalog_requests import (
     SELL,
-    AskDigest,
     ChangeItem,
     FindOutcome,
     FollowLedger,
@@ -27,7 +27,6 @@ from emporium.core.contracts.messages.catalog_requests import (
     QueryTopic,
     RegisterOrders,
     RequestTake,
-    StateDigest,
     StockTaken,
     Take,
     TakeConflict,
@@ -479,11 +478,13 @@ def test_the_catalog_commits_the_order_clusters_registration_through_its_log() -
 
 def test_a_follower_answers_a_digest_request_with_its_own_item_totals_without_waiting() -> None:
     replica = catalog(leading=False)
-    replica.ask(AskDigest())
+    replica.ask(CopyDigest())
     payload = answer(replica).payload
-    assert isinstance(payload, StateDigest)
-    assert (payload.applied, payload.length) == (2, 0)
-    assert json.loads(payload.items)["2"] == {
+    assert isinstance(payload, DigestCopy)
+    assert (payload.digest.applied, payload.digest.length) == (2, 0)
+    (columns,) = payload.items.decoded()
+    assert {name: each[1] for name, each in zip(payload.items.names, columns, strict=True)} == {
+        "item": "2",
         "initial": 5,
         "restocked": 0,
         "sold_back": 0,

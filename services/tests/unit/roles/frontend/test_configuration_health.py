@@ -27,8 +27,12 @@ def run(shop, monkeypatch):
         status = {"role": "order", "commit": 1, "caught_up": True, **more}
         status["voters"] = [(each, "incarnation") for each in voters]
         sent = []
-        streams = [SimpleNamespace(peer=Peer("order", each)) for each in running]
-        streams.append(SimpleNamespace(peer=Peer("frontend", 4), version=10, send=sent.append))
+        streams = [
+            SimpleNamespace(peer=Peer("order", each), rows_requested_at=0) for each in running
+        ]
+        streams.append(
+            SimpleNamespace(peer=Peer("frontend", 4), rows_requested_at=0, send=sent.append)
+        )
         gauges.report(status, streams)
         for _ in range(seconds):
             clock.advance(1_000)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.core.contracts.messages.catalog_requests import AskDigest
+from emporium.core.contracts.messages.audit_requests import AskSummary
 from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.ops.errors import NotServing
 from emporium.roles.catalog.service import CatalogService
@@ -22,8 +22,7 @@ class Group:
     def __init__(self):
         self.shop = make_frontend()
         self.shop.connections.rule = self._respond
-        self.versions = {f"catalog-{number}": 4 for number in range(3)}
-        self.monitor = DivergenceMonitor(self.shop.cluster, self.versions.copy, self.shop.clock)
+        self.monitor = DivergenceMonitor(self.shop.cluster, self.shop.clock)
         self.replicas = {}
         for number in range(3):
             self.replace(number, "first")
@@ -49,8 +48,8 @@ class Group:
         self.monitor.check()
         return [int(name[-1]) for name in self.monitor.found.diverged]
 
-    def _respond(self, _role, number, query):
-        if number not in self.replicas:
+    def _respond(self, role, number, query):
+        if role != "catalog" or number not in self.replicas:
             raise NotServing("silent")
         self.replicas[number].ask(query)
         return self.replicas[number].context.take_said()[0].payload
@@ -106,32 +105,14 @@ def test_a_replica_of_a_restored_group_is_not_reported_for_differing_from_the_ol
     assert group.diverged_at(40, 40, 40) == []
 
 
-@pytest.mark.parametrize("corrupt", [[], [2]])
-def test_a_replica_of_an_older_release_is_checked_for_divergence_with_one_query_that_it_supports(
-    group, corrupt
-):
-    """An unknown record would close its stream."""
-    group.versions["catalog-2"] = 3
-    group.shop.connections.heartbeat("catalog", 2, commit=5, group="group")
-    for number in corrupt:
-        group.corrupt(number)
-    assert group.diverged_at(5, 5, 5) == group.diverged_at(5, 5, 5) == corrupt
-    assert [call[2] for call in group.shop.connections.calls if call[1] == 2] == [AskDigest()]
-
-
-@pytest.mark.parametrize(("limit", "counts"), [(3, (1, 1, 2)), (2, (0, 0, 0))])
-def test_the_periodic_check_skips_the_full_audit_if_the_catalog_is_unchanged_or_too_large(
-    group, monkeypatch, limit, counts
-):
-    """An audit transfers all items from every replica."""
-    monkeypatch.setattr("emporium.roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
+def test_the_periodic_check_skips_the_audit_while_the_catalog_is_unchanged(group):
     shop = make_frontend()
     reader = Reader(shop.cluster, NoCopies(), RequestPermits(4).line(), PATIENT_MS, 100.0)
     checks = Checks(reader, Auditor(shop.cluster, shop.clock), shop.clock, group.monitor)
-    for index, audits in zip((5, 5, 6), counts, strict=True):
+    for index, audits in ((5, 1), (5, 1), (6, 2)):
         group.diverged_at(index, index, index)
         shop.clock.advance(LATE_MS)
         checks.check()
-        assert shop.connections.calls.count(("catalog", 0, AskDigest())) == audits
-        assert checks.verdict.replicas_equal is (True if audits else None)
+        assert shop.connections.calls.count(("catalog", 0, AskSummary())) == audits
+        assert checks.verdict.replicas_equal is True
         assert checks.verdict.at == shop.clock.stamp_ms()

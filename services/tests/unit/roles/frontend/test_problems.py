@@ -96,7 +96,7 @@ class Store:
             fields = {field: own[field] for field in ("leading", "voter", "group")}
             self.shop.connections.heartbeat(*who, **fields)
         frontend = SimpleNamespace(
-            peer=Peer("frontend", 0), version=12, send=sent.append, rows_requested_at=-math.inf
+            peer=Peer("frontend", 0), send=sent.append, rows_requested_at=-math.inf
         )
         peers = [
             SimpleNamespace(peer=Peer(who[0], int(each[-1])), rows_requested_at=math.inf)

@@ -9,7 +9,6 @@ import pytest
 from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     DiskAndLinkFaults,
-    FaultsInForce,
     SlowDisk,
 )
 from emporium.core.ops.clock import ManualClock
@@ -20,7 +19,7 @@ from tests.support.in_memory.frontend import Frontend
 from tests.unit.roles.frontend.api.test_controls import post
 
 
-def replicas_respond(shop: Frontend, response: FaultsInForce) -> list[tuple[str, object]]:
+def replicas_respond(shop: Frontend, response: DiskAndLinkFaults) -> list[tuple[str, object]]:
     """Make every replica give this response. Returns the growing list of `SlowDisk` requests."""
     requests: list[tuple[str, object]] = []
 
@@ -40,15 +39,6 @@ def test_the_slow_disk_fault_is_listed_as_available_and_is_sent_only_to_the_targ
     assert post(shop, action="slow-disk", target="order-1", ms=400).status_code == 202
     assert requests == [("order-1", SlowDisk(400))]
     assert "slow-disk" in shop.client.get("/v1/cluster").get_json()["controls"]["actions"]
-
-
-def test_slowing_the_disk_of_an_older_replica_gets_409_and_the_request_is_not_sent(
-    shop: Frontend,
-) -> None:
-    """An unknown record would close its stream."""
-    requests = replicas_respond(shop, FaultsInForce("order", 1, ()))
-    assert post(shop, action="slow-disk", target="order-1").status_code == 409
-    assert requests == []
 
 
 @pytest.mark.parametrize(
@@ -83,7 +73,7 @@ def test_healing_a_slow_disk_is_retried_with_a_timeout_that_covers_several_write
             attempts.append(deadline - shop.clock.now_ms())
             if len(attempts) == 1:
                 raise Abandoned("silent")
-        return FaultsInForce(role, replica, ()), {}
+        return DiskAndLinkFaults(role, replica, (), 0), {}
 
     monkeypatch.setattr(ClusterClient, "call", call)
     assert post(shop, action="heal", target="catalog-0").status_code == 202

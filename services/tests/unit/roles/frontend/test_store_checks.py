@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import itertools
-import json
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
-from emporium.core.contracts.messages.catalog_requests import StateDigest
-from emporium.core.contracts.messages.order_requests import OrderDigest, OrderPage, Purchase
+from emporium.core.contracts.messages.audit_requests import StateSummary
+from emporium.core.contracts.messages.order_requests import OrderPage, Purchase
 from emporium.core.ops.errors import NotServing
 from emporium.roles.frontend.monitor.audit import FRESH_MS
 from emporium.roles.frontend.monitor.checks import LATE_MS
+from tests.support.fakes.fake_store import INDEX
 from tests.support.in_memory.frontend import Frontend, make_frontend
 
 
@@ -107,7 +107,7 @@ def test_an_item_with_negative_stock_is_counted_as_oversold() -> None:
     shop = sold(5)
     shop.store.items["2"] = replace(shop.store.items["2"], stock=-1)
     assert verdict(shop)[2] == 1
-    assert not shop.checks.auditor.last.good
+    assert audited(shop)["good"] is False
 
 
 def test_replicas_with_different_digests_at_the_same_index_are_reported_as_unequal() -> None:
@@ -116,29 +116,11 @@ def test_replicas_with_different_digests_at_the_same_index_are_reported_as_unequ
 
     def other(role: str, replica: int, payload: object) -> object:
         answer = rule(role, replica, payload)
-        return (
-            replace(answer, digest="x") if isinstance(answer, OrderDigest) and replica else answer
-        )
+        differs = isinstance(answer, StateSummary) and role == "order" and replica
+        return replace(answer, digests=((INDEX, "x"),)) if differs else answer
 
     shop.connections.rule = other
     assert verdict(shop)[3] is False
-
-
-def test_the_audit_fails_if_the_orders_show_more_sales_than_the_catalog() -> None:
-    shop = sold(5)
-    rule = shop.connections.rule
-
-    def other(role: str, replica: int, payload: object) -> object:
-        answer = rule(role, replica, payload)
-        if not isinstance(answer, OrderDigest):
-            return answer
-        items = json.loads(answer.items)
-        items["1"]["bought"] += 1
-        return replace(answer, items=json.dumps(items))
-
-    shop.connections.rule = other
-    verdict(shop)
-    assert not shop.checks.auditor.last.good
 
 
 def without(shop: Frontend, *silent: tuple[str, int]) -> Frontend:
@@ -181,10 +163,10 @@ def test_the_audit_finds_replicas_equal_by_matching_log_indexes_across_several_r
 
     def moving(role: str, replica: int, payload: object) -> object:
         answer = rule(role, replica, payload)
-        if not isinstance(answer, StateDigest | OrderDigest):
+        if not isinstance(answer, StateSummary):
             return answer
         index = next(asked) // 6 + replica  # six are asked in each round
-        return replace(answer, applied=index, digest=f"{role} at {index}")
+        return replace(answer, digests=((index, f"{role} at {index}"),))
 
     shop.connections.rule = moving
     audit = audited(shop)

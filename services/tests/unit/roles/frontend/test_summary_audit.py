@@ -6,11 +6,10 @@ from http.client import IncompleteRead
 import pytest
 from flask import Flask
 
-from emporium.core.contracts.messages.audit_requests import AskSummary, CopyDigest
+from emporium.core.contracts.messages.audit_requests import AskSummary
 from emporium.core.http.web.digest_response import digest_response
 from emporium.core.replication import wire
 from emporium.roles.catalog.replica import audit_queries as catalog_queries
-from emporium.roles.frontend.monitor.audit import Auditor
 from emporium.roles.frontend.monitor.checks import LATE_MS
 from emporium.roles.order import audit_queries as order_queries
 from tests.support.in_memory.frontend import make_frontend
@@ -31,8 +30,6 @@ class Store:
     def __init__(self):
         self.pairs, self.busy = [PairedStates() for _ in range(3)], False
         self.shop = shop = make_frontend()
-        versions = {f"{role}-{n}": 5 for role in ("catalog", "order") for n in range(3)}
-        shop.checks.auditor = Auditor(shop.cluster, shop.clock, versions.copy)
         shop.connections.rule = self._respond
         self._trade(lag=0)
 
@@ -102,7 +99,7 @@ def test_the_digest_route_merges_the_item_totals_from_every_page_that_the_replic
     monkeypatch.setattr("emporium.core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]
     with Flask(__name__).test_request_context():
-        found = digest_response(lambda query: respond(pair, role, query), CopyDigest()).json
+        found = digest_response(lambda query: respond(pair, role, query)).json
     items = json.loads(found["items"])
     assert [(items[n]["bought"], items[n].get("held")) for n in "03"] == [(0, None), (2, 2)]
     assert (found["books"], found["rows"]) == (found["items"], pair.catalog.ledger.length)

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.catalog_requests import (
     FollowLedger,
     OrdersRegistered,
@@ -25,7 +26,6 @@ from emporium.core.contracts.messages.failures import (
     Unavailable,
 )
 from emporium.core.contracts.messages.order_requests import (
-    AskOrderDigest,
     OrderRecorded,
     PurchaseConflict,
     ReadOrder,
@@ -48,9 +48,7 @@ from tests.support.in_memory.orders_bench import SALES, Orders, only_purchases, 
 pytestmark = pytest.mark.usefixtures("kind")
 
 ENTRIES: dict[str, Callable[[OrderService, FakeContext], None]] = {
-    "request": lambda service, context: service.request(
-        context, Request("x", AskOrderDigest(), inf)
-    ),
+    "request": lambda service, context: service.request(context, Request("x", CopyDigest(), inf)),
     "answered": lambda service, context: service.answered(context, Answer("unknown", UNKNOWN)),
     "called": lambda service, context: service.called(context, CallReply("unknown", None)),
     "pushed": lambda service, context: service.pushed(context, Pushed("catalog", 0, ())),
@@ -256,11 +254,11 @@ def test_requests_beyond_the_limit_of_open_requests_are_rejected_until_some_fini
     for number in range(OPEN_LIMIT):
         replica.orders.request(replica.context, Request(number, ReadOrder(1, "local"), inf))
     assert not replica.context.said
-    replica.ask(AskOrderDigest())
+    replica.ask(CopyDigest())
     assert isinstance(replica.said().payload, Overloaded)
     replica.confirm()
     replica.context.take_said()
-    replica.ask(AskOrderDigest())
+    replica.ask(CopyDigest())
     assert not isinstance(replica.said().payload, Overloaded)
 
 

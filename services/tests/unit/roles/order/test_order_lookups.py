@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
@@ -22,7 +23,6 @@ from emporium.core.contracts.messages.catalog_requests import (
 )
 from emporium.core.contracts.messages.failures import Malformed, NotLeader, Unavailable
 from emporium.core.contracts.messages.order_requests import (
-    AskOrderDigest,
     FindPurchase,
     OrderDigest,
     OrderFound,
@@ -279,7 +279,7 @@ def test_a_lookup_waits_for_the_order_to_commit_if_both_services_must_commit_a_p
 def test_the_order_digest_has_the_ledger_length_the_last_hash_and_the_units_per_item() -> None:
     replica = registered()
     buy(replica, 1)
-    replica.ask(AskOrderDigest())
+    replica.ask(CopyDigest())
     payload = replica.said().payload
     assert isinstance(payload, OrderDigest)
     assert (payload.watermark, payload.chain) == (1, SALES[0].chain)

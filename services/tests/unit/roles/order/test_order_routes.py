@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from flask.testing import FlaskClient
 
+from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.failures import Overloaded
-from emporium.core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
+from emporium.core.contracts.messages.order_requests import OrderDigest
 from emporium.core.http.web import web
 from emporium.core.node.app import ReplicaDependencies, create_app
 from emporium.core.replication import messages as m
@@ -24,13 +25,13 @@ def make() -> tuple[FlaskClient, FakeReplica, FakeStore]:
     store = FakeStore()
 
     def rule(role: str, replica: int, payload: object) -> object:
-        if isinstance(payload, AskOrderDigest):
+        if isinstance(payload, CopyDigest):
             return OrderDigest(9, "d", 1, "c", "{}")
         return store(role, replica, payload)
 
     replica = FakeReplica(rule, "order")
     dependencies = ReplicaDependencies("order", replica, web.Limits(1_024, TOKEN))
-    app = create_app(dependencies, find_edition("bookstore"), AskOrderDigest())
+    app = create_app(dependencies, find_edition("bookstore"))
     return app.test_client(), replica, store
 
 

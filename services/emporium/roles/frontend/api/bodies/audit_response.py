@@ -36,8 +36,7 @@ class AuditResponses:
         `limit` of 0 means all items. Raises BadRequest, NotServing and Overloaded."""
         auditor = self._dependencies.checks.auditor
         with self._requests.slot(selling=self._dependencies.observer.meter.decided_at):
-            page_items = MAX_PAGE_ITEMS if auditor.uses_summaries else 0
-            items, audit = _split(auditor.audit(after, limit or page_items))
+            items, audit = _split(auditor.audit(after, limit or MAX_PAGE_ITEMS))
         if limit or not audit.next:
             return web.raw_answer(_START + items + _end(audit), 200, NO_STORE)
         body = long_body(_START + items, self._rest(audit))

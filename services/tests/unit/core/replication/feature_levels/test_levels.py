@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.core.contracts.messages.catalog_requests import AskDigest
+from emporium.core.contracts.messages.catalog_requests import AskLedgerLength
 from emporium.core.contracts.messages.failures import LevelTooLow
 from emporium.core.leases.manager import LeaseManager
 from emporium.core.net.frames import Versions
@@ -34,6 +34,7 @@ ITEMS = find_edition("bookstore").items
 SET_LEVEL = wire.encode(m.SetLevel(2))
 UPGRADED = {"catalog-1": 2, "catalog-2": 2, "order-0": 2, "frontend-0": 2}
 OLD_PEER = replace(credentials_of([SECRET]), versions=Versions(3, 3))
+NEW_PEER = replace(OLD_PEER, versions=Versions(4, 3))
 
 
 def ask(parts, supported, *, dry_run=False):
@@ -123,7 +124,7 @@ def test_a_new_journal_is_written_in_the_format_version_of_the_initial_feature_l
 
 def test_a_request_for_a_new_feature_gets_409_until_the_feature_level_is_raised(monkeypatch):
     """The error names the command that enables the feature."""
-    monkeypatch.setattr(AskDigest, "min_level", 2)
+    monkeypatch.setattr(AskLedgerLength, "min_level", 2)
     state, settings = CatalogState(), CoreSettings("catalog", 0, (0,), data=data_set(ITEMS))
     node = Node(Core(settings, state, fx.Durable("a"), 0.0, LeaseManager), CatalogService(state))
 
@@ -134,19 +135,19 @@ def test_a_request_for_a_new_feature_gets_409_until_the_feature_level_is_raised(
         return [reply.payload for reply in replies]
 
     send()
-    error = of_failure(*send(fx.Request("early", AskDigest(), 1e9)))
+    error = of_failure(*send(fx.Request("early", AskLedgerLength(), 1e9)))
     assert (error.status, error.definite) == (409, True)
     assert "emporium upgrade finalize" in error.detail
     send(fx.LevelRequest("finalize", 2, dry_run=False, supported={}))
-    assert of_failure(*send(fx.Request("late", AskDigest(), 1e9))) is None
+    assert of_failure(*send(fx.Request("late", AskLedgerLength(), 1e9))) is None
 
 
 def test_a_request_that_needs_a_higher_level_is_not_sent_to_an_old_peer(monkeypatch):
     """The caller gets the same error as from an upgraded peer."""
-    monkeypatch.setattr(AskDigest, "min_level", 2)
-    with listening(OLD_PEER) as listener, dialling(listener.server.port) as connections:
+    monkeypatch.setattr(AskLedgerLength, "min_level", 2)
+    with listening(OLD_PEER) as listener, dialling(listener.server.port, NEW_PEER) as connections:
         eventually(lambda: connections.connected("catalog", 0), "a stream")
-        assert connections.call("catalog", 0, AskDigest(), 1e3).wait(1e3)[0] == LevelTooLow(2)
+        assert connections.call("catalog", 0, AskLedgerLength(), 1e3).wait(1e3)[0] == LevelTooLow(2)
         assert listener.records == []
 
 
@@ -154,7 +155,7 @@ def test_a_request_that_needs_a_higher_level_is_not_sent_to_an_old_peer(monkeypa
 def test_an_open_stream_to_an_old_peer_closes_when_the_minimum_version_rises(direction):
     """This covers a peer that connects between the leader's check and its append."""
     minimum = 3
-    credentials = replace(credentials_of([SECRET]), min_version=lambda: minimum)
+    credentials = replace(NEW_PEER, min_version=lambda: minimum)
     with listening(credentials) as listener, dialling(listener.server.port, OLD_PEER) as old:
         eventually(lambda: old.streams() and listener.server.streams(), "a stream")
         (stream,) = listener.server.streams()

@@ -62,7 +62,7 @@ def run(group):
             for make in (open_catalog, OrderState)
             for command in (
                 '["Reserve",1]',
-                '["AskDigest"]',
+                '["AskCheckpoints"]',
                 '["SetLevel",99]',
                 json.dumps(["\n" * 999]),
             )

@@ -176,8 +176,7 @@ def test_a_receiver_requests_rows_again_if_leftover_rows_on_its_disk_differ_from
     length: int, expected: list[int]
 ) -> None:
     """The rows are left over from another group. The receiver at once requests the rows after its
-    own state, or first those after the source's last row. A source of an older release reports 0
-    rows."""
+    own state, or first those after the source's last row."""
     parts, part = fetching_with_rows(4)
     differs = replace(head(parts, 0, 0, "", total=0), length=length)
     for after in expected[:-1]:

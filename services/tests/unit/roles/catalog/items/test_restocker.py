@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.catalog_requests import (
     MOST_STOCK,
-    AskDigest,
     ItemsRestocked,
     RequestTake,
     RestockItems,
@@ -138,6 +138,6 @@ def test_a_follower_never_restocks_and_a_new_leader_waits_one_interval() -> None
 def test_the_reply_to_a_state_digest_request_includes_the_restock_threshold_and_target() -> None:
     """The checkers need the rule, because an automatic restock is in no client's history."""
     replica = catalog()
-    replica.ask(AskDigest())
-    payload = replica.context.take_said()[0].payload
+    replica.ask(CopyDigest())
+    payload = replica.context.take_said()[0].payload.digest
     assert (payload.restock_below, payload.restock_level) == (1, 100)

@@ -5,7 +5,6 @@ from urllib.parse import parse_qsl, urlsplit
 
 import msgspec
 import pytest
-from msgspec.structs import replace
 
 from emporium.admin.archive import source
 from emporium.core.contracts.messages.archive import ReadRows
@@ -112,26 +111,23 @@ def test_a_reelected_leader_forgets_the_archiver_reports_from_its_earlier_leader
 
 
 def test_a_leader_counts_an_archiver_failure_once_even_if_it_is_reported_again(monkeypatch):
-    """This includes failures that end before their report, and leader changes to and from 0.3.0."""
-    first, second, old = Leader(), Leader(), Leader()
+    """This includes failures that end before their report, and a change of leader."""
+    first, second = Leader(), Leader()
 
     def ask_json(_address, _method, path, *_):
         given = dict(parse_qsl(urlsplit(path).query))
-        if leader is old and given.keys() - {"after", "last", "report", "problem"}:
-            return 400, {"detail": "unknown parameter; allowed parameters: after, last"}
         page = leader.serve(msgspec.convert(given, ReadRows, strict=False))
-        return 200, msgspec.to_builtins(replace(page, silent_ms=None) if leader is old else page)
+        return 200, msgspec.to_builtins(page)
 
     monkeypatch.setattr(source, "ask_json", ask_json)
     catalog = source.CatalogLeader(lambda: ["catalog"], str)
-    for leader, failures in ((first, 2), (first, 2), (old, 3), (second, 3)):
+    for leader, failures in ((first, 2), (first, 2), (second, 3)):
         catalog(ReadRows(3, report=True, archiver="a", failures=failures))
         assert leader.lag() == (0, 0, "")
     assert (first.shown("failures"), second.shown("failures")) == (2, 1)
-    second.report(3, "from an archiver of 0.3.0")
     second.leading = False
     second.lag()
-    assert second.shown("failures") == 2
+    assert second.shown("failures") == 1
 
 
 @pytest.mark.parametrize("shift", [-9_000_000, 9_000_000])

@@ -8,7 +8,7 @@ import pytest
 
 from emporium.core.contracts.messages.fault_requests import (
     ChangeFaults,
-    FaultsInForce,
+    DiskAndLinkFaults,
     StreamFault,
 )
 from emporium.core.replication.messages import ChooseLeader, LeaderChosen
@@ -84,12 +84,14 @@ def test_an_invalid_fault_returns_400_and_a_kill_without_a_supervisor_returns_40
 def test_faults_that_a_replica_reports_appear_in_the_cluster_status_and_history(
     shop: Frontend,
 ) -> None:
-    shop.connections.tell(1, FaultsInForce("order", 1, (StreamFault("*", cut=True, delay_ms=0),)))
+    shop.connections.tell(
+        1, DiskAndLinkFaults("order", 1, (StreamFault("*", cut=True, delay_ms=0),), 0)
+    )
     shop.live.gather()
     rows = shop.client.get("/v1/cluster").get_json()["replicas"]
     faults = {(row["role"], row["id"]): row["faults"] for row in rows if row["faults"]}
     assert faults == {("order", 1): [{"kind": "cut", "from": None, "ms": None}]}
-    shop.connections.tell(1, FaultsInForce("order", 1, ()))
+    shop.connections.tell(1, DiskAndLinkFaults("order", 1, (), 0))
     shop.live.gather()
     changes = shop.client.get("/v1/cluster/history").get_json()["changes"]
     assert [each["what"] for each in changes if each["number"]] == ["cut", "heal"]

@@ -41,7 +41,7 @@ def test_the_cluster_status_has_no_feature_level_before_the_first_commit():
 
 
 def test_finalizing_an_upgrade_is_rejected_until_the_catalog_replicas_have_scanned_old_orders():
-    """A replica of 0.5.0 cannot be asked for its progress, so it is skipped."""
+    """A replica that is down is skipped."""
     frontend, percents = upgrading_frontend(), {1: 40, 2: COMPLETE}
     frontend.cluster._clock, raise_level = frontend.clock, frontend.connections.rule
     raise_level("catalog", 0, RaiseLevel(6, dry_run=False))
@@ -50,7 +50,7 @@ def test_finalizing_an_upgrade_is_rejected_until_the_catalog_replicas_have_scann
         if not isinstance(request, PrepareCount):
             return raise_level(role, replica, request)
         if replica not in percents:
-            raise Unreachable("catalog-0 runs an older release.", sent=False)
+            raise Unreachable("Not connected to catalog-0.", sent=False)
         if percents[replica] is None:
             raise TimedOut("no response")
         frontend.clock.advance(200)
