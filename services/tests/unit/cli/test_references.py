@@ -15,15 +15,15 @@ def commands_below(parser):
         yield from commands_below(each)
 
 
-def test_a_command_names_each_option_or_a_section_that_has_it():
-    """A link to a whole section promises no option that the command lacks."""
-    index, groups = references.commands()
-    _, *parts = re.split(r"(?m)^#+ (.*)\n", (index + "".join(groups.values())).lower())
-    sections = dict(zip(parts[::2], parts[1::2], strict=True))
+def test_a_command_has_exactly_the_options_of_its_row():
+    """A shared group stands for its options. Only settings are left to their own page."""
+    lists, tables = references.commands()
+    groups = dict(re.findall(r"- The (.*) are (.*)", lists))
+    rows = dict(re.findall(r"(?m)^\| `(.*?)` \| (.*) \|$", "".join(tables.values())))
     for parser in commands_below(build_parser()):
-        own = sections[parser.prog]
-        shared = "".join(sections[title] for title in re.findall(r"all \[(.*?)\]", own))
+        row = rows.get(parser.prog.removeprefix("emporium "), "")
+        row += "".join(options for title, options in groups.items() if title in row)
         shown = [each for each in arguments(parser) if each.help != argparse.SUPPRESS]
-        options = {name for each in shown for name in each.option_strings if name[1] == "-"}
-        assert options - {"--help"} <= set(re.findall(r"--[\w-]+", own + shared)), parser.prog
-        assert set(re.findall(r"--[\w-]+", shared)) <= options, parser.prog
+        own = [each for each in shown if not each.dest.startswith("EMPORIUM_")]
+        options = {name for each in own for name in each.option_strings if name[1] == "-"}
+        assert set(re.findall(r"--[\w-]+", row)) == options - {"--help"}, parser.prog
