@@ -27,8 +27,7 @@ SEEDS ?= 200
 WORKERS ?= 4
 CLIENTS ?= 1,3,5,9
 REQUESTS ?= 1000
-# ROOM is the deprecated name of PACKAGE.
-PACKAGE ?= $(or $(ROOM),replication)
+PACKAGE ?= replication
 SAMPLE ?= 100
 MINUTES ?= 60
 EDITIONS ?= stocks toys

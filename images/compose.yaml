@@ -16,7 +16,7 @@ x-replica: &replica
 
 x-settings: &settings
   EMPORIUM_EDITION: ${EDITION:-bookstore}
-  EMPORIUM_PRIVATE: # passed on only if it is set, because older images reject it
+  EMPORIUM_PRIVATE: # passed on only if it is set
   EMPORIUM_HOST: 0.0.0.0
   EMPORIUM_SECRET_FILE: /store/secret
   EMPORIUM_OPERATOR_TOKEN_FILE: /store/operator-token # the other tokens are beside it

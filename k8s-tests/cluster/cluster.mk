@@ -30,9 +30,6 @@ cluster-kubeconfig: ## Print the path of the cluster's kubeconfig
 cluster-fault: ## Inject a fault (DO="cut node-2" or DO="freeze catalog-0 -n shop")
 	@$(CLUSTER) $(or $(DO),--help)
 
-.PHONY: cluster-drill
-cluster-drill: cluster-fault # a deprecated alias
-
 .PHONY: cluster-build
 cluster-build: ## Install or build the Kubernetes binaries ahead of first use
 	@$(CLUSTER) build

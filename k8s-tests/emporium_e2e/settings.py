@@ -7,7 +7,6 @@ import re
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import date
 from pathlib import Path
 from typing import Final
 
@@ -93,10 +92,9 @@ def read(environ: Mapping[str, str]) -> Settings:
     )
 
 
-def modes_of(settings: Settings, day: date | None = None) -> tuple[str, ...]:
+def modes_of(settings: Settings) -> tuple[str, ...]:
     """The modes in which the deletion scenarios are repeated: the given one, else all for the full
-    set. `day` is accepted for released callers and has no effect."""
-    del day
+    set."""
     if settings.mode:
         return (settings.mode,)
     return MODES if settings.full else ()

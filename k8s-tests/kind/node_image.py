@@ -8,12 +8,14 @@ import shutil
 from pathlib import Path
 from typing import Final
 
-from emporium_cluster import build as binaries
 from emporium_cluster import cluster, control_plane, images, network, nodes
+from emporium_cluster.build import ADD_ONS
 from emporium_cluster.layout import Layout
 from emporium_images import base
 
 from emporium_tools.conda_forge import KUBERNETES
+from emporium_tools.go_build import COMPONENTS
+from emporium_tools.install import provide
 from emporium_tools.programs import run
 
 NAME: Final = "localhost/emporium-kind/node"
@@ -26,8 +28,8 @@ BUILD_S: Final = 900
 
 def programs() -> dict[str, Path]:
     """The binaries of the image, by name."""
-    names = (*binaries.COMPONENTS, *binaries.ADD_ONS, "kubeadm")
-    return {name: binaries.provide(name) for name in names}
+    names = (*COMPONENTS, *ADD_ONS, "kubeadm")
+    return {name: provide(name) for name in names}
 
 
 def build(layout: Layout) -> None:

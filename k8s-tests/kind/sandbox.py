@@ -22,13 +22,13 @@ HERE: Final = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parent / "cluster"), str(HERE.parents[1] / "images")]
 
 import node_image  # noqa: E402 - the folders come first
-from emporium_cluster import build, machine, network, nodes, orphans, processes  # noqa: E402
+from emporium_cluster import machine, network, nodes, orphans, processes  # noqa: E402
 from emporium_cluster.cgroups import Cgroups  # noqa: E402
 from emporium_cluster.layout import Layout  # noqa: E402
 from emporium_images import _docker_substitutes as substitutes  # noqa: E402
 
 from emporium_e2e.cluster import NEWEST_RELEASE, build_release_images  # noqa: E402
-from emporium_tools import cache, signals  # noqa: E402
+from emporium_tools import cache, install, signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 BASE_IMAGE: Final = "localhost/emporium-kind/python"
@@ -66,9 +66,9 @@ def _install_commands(layout: Layout) -> None:
     """Set up the user's commands and their settings."""
     commands, config = layout.state / "commands", layout.state / "docker-config"
     commands.mkdir()
-    (commands / "kubectl").symlink_to(build.provide("kubectl"))
-    (commands / "helm").symlink_to(build.provide("helm4"))
-    kind = shlex.quote(str(build.provide("kind")))
+    (commands / "kubectl").symlink_to(install.provide("kubectl"))
+    (commands / "helm").symlink_to(install.provide("helm4"))
+    kind = shlex.quote(str(install.provide("kind")))
     (commands / "kind").write_text(KIND.format(kind=kind, image=node_image.NAME), "utf-8")
     (commands / "kind").chmod(0o755)
     buildx = shutil.which("docker-buildx")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
-from datetime import date
 from pathlib import Path
 
 import pytest
@@ -277,10 +276,9 @@ def test_only_a_healthy_cluster_counts_as_running(
 
 def test_the_modes_depend_only_on_the_settings() -> None:
     """One commit gets the same tests every day."""
-    for day in (None, date(2026, 12, 17), date(2026, 12, 18)):
-        assert settings.modes_of(Settings(), day) == ()
-        assert settings.modes_of(Settings(full=True), day) == settings.MODES
-        assert settings.modes_of(Settings(mode="raft", full=True), day) == ("raft",)
+    assert settings.modes_of(Settings()) == ()
+    assert settings.modes_of(Settings(full=True)) == settings.MODES
+    assert settings.modes_of(Settings(mode="raft", full=True)) == ("raft",)
 
 
 def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,31 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from emporium_tools import conda_forge, go_build
-from emporium_tools.go_build import (
-    COMPONENTS,
-    PROGRAMS,
-    Program,
-    cache_folder,
-    link_flags,
-    path_of,
-    pinned,
-)
-from emporium_tools.install import TOOLS, provide
-
-# The imported names were released under this module's path.
-__all__ = [
-    "COMPONENTS",
-    "PROGRAMS",
-    "TOOLS",
-    "Program",
-    "cache_folder",
-    "is_installed",
-    "link_flags",
-    "path_of",
-    "pinned",
-    "provide",
-    "provide_cluster",
-]
+from emporium_tools.go_build import COMPONENTS, PROGRAMS, path_of
+from emporium_tools.install import provide
 
 ADD_ONS = ("helpers", "coredns", "local-path-provisioner", "network-policies")
 

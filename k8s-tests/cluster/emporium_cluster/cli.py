@@ -10,6 +10,7 @@ from types import FrameType
 
 from emporium_cluster import build, cluster, faults, machine
 from emporium_cluster.layout import MOST_NODES, Layout
+from emporium_tools import install
 from emporium_tools.errors import ToolError
 
 ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
@@ -49,7 +50,7 @@ def parser() -> argparse.ArgumentParser:
         "words", nargs=argparse.REMAINDER, metavar="ARG", help="Arguments for kubectl."
     )
     tool = verb("tool", "Install pinned tools if needed and print their paths.")
-    tool.add_argument("names", nargs="+", metavar="NAME", help=", ".join(sorted(build.TOOLS)))
+    tool.add_argument("names", nargs="+", metavar="NAME", help=", ".join(sorted(install.TOOLS)))
     verb("able", "Check whether this machine can run a cluster.")
     verb("build", "Install or build the Kubernetes binaries.")
     verb("packages", "Install the Debian packages for the cluster and for image builds.")
@@ -78,7 +79,7 @@ def execute(given: argparse.Namespace) -> int:
     match given.verb:
         case "tool":
             for name in given.names:
-                print(build.provide(name))
+                print(install.provide(name))
         case "able":
             machine.require_kernel()
         case "build":

@@ -29,6 +29,7 @@ from emporium_cluster.cgroups import Cgroups, machine_cgroups
 from emporium_cluster.layout import MOST_NODES, Layout
 from emporium_cluster.processes import run, wait_for
 from emporium_tools.errors import ToolError
+from emporium_tools.go_build import COMPONENTS
 
 MANIFESTS = Path(__file__).resolve().parent.parent / "manifests"
 APPLY_S = 60
@@ -148,7 +149,7 @@ def _make(layout: Layout, cgroups: Cgroups, built: dict[str, Path], count: int) 
     layout.log("x").parent.mkdir(parents=True)
     (layout.state / "etcd").mkdir(mode=0o700)
     (layout.state / "nodes").write_text(str(count), "ascii")
-    nodes.copy_programs(layout, built, build.COMPONENTS)
+    nodes.copy_programs(layout, built, COMPONENTS)
     archives = images.write_own(layout)
     certificates.make_all(layout, count)
     network.make_fabric(layout)

@@ -9,7 +9,6 @@ import sys
 from pathlib import Path
 
 from emporium_cluster import cgroups, network, processes
-from emporium_tools import go_build
 from emporium_tools.errors import ToolError
 
 PLUGINS = Path("/usr/lib/cni")  # Debian's folder; upstream's is /opt/cni/bin
@@ -131,6 +130,3 @@ def require_cluster() -> cgroups.Cgroups:
             "use a kernel with CONFIG_NETFILTER_XT_TARGET_NFQUEUE, kind or an existing cluster",
         ) from None
     return found
-
-
-require_go = go_build.require_go  # its released import path

@@ -43,7 +43,7 @@ def test_conda_forge_is_preferred_and_cached(micromamba: Path) -> None:
     helm = built_tool("helm", 60)
     pin = f"kubernetes-helm=={conda_forge.PACKAGES['helm'].version}"
     assert {pin, "--override-channels", "--channel=conda-forge"} <= set(helm.read_text().split())
-    assert set(build.provide_cluster()) == {*build.COMPONENTS, *build.ADD_ONS}
+    assert set(build.provide_cluster()) == {*go_build.COMPONENTS, *build.ADD_ONS}
     micromamba.unlink()
     assert install.provide("helm") == helm
 

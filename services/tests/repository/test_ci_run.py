@@ -67,13 +67,6 @@ def test_nothing_runs_without_the_virtual_environment(checkout):
     assert resume_arguments(output) == ["--from", "venv"]
 
 
-def test_resuming_at_chart_check_runs_the_browser_tests(checkout):
-    """They followed that step in earlier releases."""
-    assert checkout.run("--from", "chart-check")[0] == 0
-    assert {"chart-check", "test-page", "test"} <= set(checkout.targets())
-    assert "e2e" not in checkout.targets()
-
-
 def test_the_full_run_has_every_step_unreduced(checkout):
     """Some of them are part of a larger target."""
     checkout.run()
@@ -221,17 +214,3 @@ def test_the_full_suite_tests_the_cluster_that_the_user_names(checkout):
     status, output = checkout.run("--full", E2E_CONTEXT="staging")
     assert status == 0, output
     assert [call for call in checkout.calls() if call.startswith("e2e-full")] == ["e2e-full"]
-
-
-@pytest.mark.parametrize("context", ["", "staging"])
-@pytest.mark.parametrize("name", ["e2e-full", "test-long", "test-tools"])
-def test_the_step_names_of_earlier_releases_resume_the_full_suite(checkout, name, context):
-    """None of the tests that followed such a step is left out."""
-    checkout.run("--full", E2E_CONTEXT=context)
-    following = {"test", "test-long", name}
-    if name != "test-long":
-        following |= {"e2e-full", "terraform-check-full", "compose-test", "test-lowest", "simulate"}
-    expected = {call for call in checkout.calls() if call.split()[0] in following}
-    assert checkout.run("--full", "--from", name, E2E_CONTEXT=context)[0] == 0
-    assert expected <= set(checkout.calls())
-    assert "site" not in checkout.targets()
