@@ -13,6 +13,8 @@ from emporium.lab.scenarios import job, runner
 from tests.support.ci_checkout import Checkout
 from tests.support.repository import ROOT, refuse, texts
 
+pytestmark = pytest.mark.slow
+
 # pytest collects these directories only on request.
 SEPARATE = ("services/tests/browser", "services/tests/chart")
 # These programs run all tests of a directory.

@@ -12,7 +12,7 @@ from tests.support.ci_checkout import TOTALS, Checkout
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -19,6 +19,8 @@ from tests.mutants.witnesses import PACKAGES, PATTERNS, Witness, sources
 from tests.support.in_memory.parts import Parts
 from tests.support.repository import SERVICES
 
+pytestmark = pytest.mark.slow
+
 SOURCE = '''
 LIMIT = 3
 
@@ -140,7 +142,6 @@ def test_a_fault_meets_the_witnesses_that_run_its_statement() -> None:
     assert in_child(reached) == 0
 
 
-@pytest.mark.slow
 def test_every_accepted_fault_has_a_reason_and_is_there() -> None:
     """A key without a fault in the current code is stale."""
     reasons = accepted.read()
