@@ -197,7 +197,6 @@ FAULTS: Final[tuple[tuple[str, Series], ...]] = (
     ),
     ("CannotSell LinkDown", {**NOT_SELLING, **LINK_DOWN}),
     ("CannotSell", {**frontends("up", "_"), **frontends("selling", "_")}),
-    ("", frontends("selling", "_")),  # an older release
     ("", {series("selling", "frontend", 1): constant(0)}),
     ("ClockAhead", {series("clock_ahead", "catalog", 1): constant(1)}),
     ("ClockOffset", {series("clock_offset_seconds", "catalog", 0): constant(-3600)}),

@@ -5,12 +5,13 @@ null. A value that may not be null has to be there, and an object takes no furth
 is allowed stands above the key, before the description that helm-docs takes:
 `# @schema {minimum: 1, maximum: 9}`. `ROOT` has the parts that belong to no single value.
 Its `optional` list names the keys that may be absent, along with everything below them.
+`retired` maps an object to a pattern of further keys that it accepts.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -37,7 +38,6 @@ optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.pur
   requests.refusalsMib, restock, simulate, tls.certManager, podSecurityContext, serviceAccount,
   frontend.autoscaling, frontend.service.externalTrafficPolicy, catalog.mode, order.mode,
   order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType, itemsOptions,
-  monitoring.deprecatedMetrics, monitoring.traces, monitoring.prometheusRule.legacyAlertNames,
   monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective, clockReset,
   monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
@@ -46,7 +46,10 @@ optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.pur
   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals, tls.mode,
   tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs, archive, restore,
   httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
-  monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private]
+  monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private,
+  monitoring.traces]
+# Keys without an effect, which the stored values of earlier releases have:
+retired: {monitoring: deprecatedMetrics, monitoring.prometheusRule: legacyAlertNames}
 properties:
   global: {type: object, description: Set by Helm for subcharts; unused}
 definitions:
@@ -122,7 +125,7 @@ def generate(values: Path, definitions: Schema | None = None) -> str:
     text = values.read_text("utf-8")
     root = yaml.safe_load(ROOT)
     root["definitions"] |= definitions or {}
-    generator = Generator(text, root["definitions"], root.pop("optional"))
+    generator = Generator(text, root["definitions"], root.pop("optional"), root.pop("retired"))
     made = generator.object(yaml.compose(text), "")
     made["properties"] |= root.pop("properties")
     return json.dumps({"$schema": DRAFT} | root | made, indent=2) + "\n"
@@ -131,11 +134,14 @@ def generate(values: Path, definitions: Schema | None = None) -> str:
 class Generator:
     """Goes through one file of values."""
 
-    def __init__(self, text: str, definitions: Schema, optional: Sequence[str] = ()) -> None:
+    def __init__(
+        self, text: str, definitions: Schema, optional: Sequence[str], retired: Mapping[str, str]
+    ) -> None:
         """Of the file, and what `$ref` names."""
         self._lines = text.splitlines()
         self._definitions = definitions
         self._optional = tuple(f"{path}." for path in optional)
+        self._retired = retired
 
     def object(self, node: yaml.MappingNode, path: str) -> Schema:
         """An object with just these keys."""
@@ -146,6 +152,8 @@ class Generator:
             if not (self._nullable(properties[key.value]) or f"{name}.".startswith(self._optional)):
                 required.append(key.value)
         made: Schema = {"type": "object", "additionalProperties": False, "properties": properties}
+        if path in self._retired:
+            made["patternProperties"] = {f"^{self._retired[path]}$": {"type": "boolean"}}
         return made | {"required": required} if required else made
 
     def _value(self, node: yaml.Node, comments: list[str], name: str) -> Schema:

@@ -515,8 +515,6 @@ client:
 logLevel: info
 
 monitoring:
-  # -- Also export metrics under their deprecated names
-  deprecatedMetrics: true
   traces:
     # @schema {pattern: '^(https?://[^/ ]+(/[^ ]*)?)?$'}
     # -- OTLP/HTTP collector URL, such as `http://collector.monitoring:4318`; empty disables tracing
@@ -545,9 +543,6 @@ monitoring:
     namespace: ""
     # -- Names of alerts to disable
     excluded: []
-    # -- Use the deprecated names of five renamed alerts, such as EmporiumNoReign, instead of the
-    # current ones
-    legacyAlertNames: false
     # @schema {minimum: 0, maximum: 1}
     # -- EmporiumPurchasesFail: maximum fraction of failed purchases
     failingPurchases: 0.05

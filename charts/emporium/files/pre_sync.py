@@ -1,15 +1,19 @@
 """Runs before rendered manifests are applied, and does what Helm decides with `lookup`.
 
-The INSTALLED_ variables come from a ConfigMap of the previous sync. The store is contacted only to
-shrink a group, so an outage cannot block the sync that repairs it. The chart embeds this file,
-which must run in the client image of every release. Its arguments are those of the voters Job.
+The INSTALLED_ variables come from a ConfigMap of the previous sync. Only a shrink needs the store
+to respond, so an outage cannot block the sync that repairs it. The chart embeds this file, which
+must also run in the previous release's client image. Its arguments are those of the voters Job.
 """
 
 import os
+import re
 import runpy
 import socket
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 
 TOKEN = Path(os.environ["EMPORIUM_OPERATOR_TOKEN_FILE"])
@@ -35,6 +39,38 @@ def has_pod(address: str) -> bool:
                 return False
         time.sleep(2)
     sys.exit(f"DNS does not answer for {host}, so it is unknown whether a group shrinks.")
+
+
+def running_version(address: str) -> str:
+    """The version of the process with this public address; empty if it does not respond."""
+    host, _, port = address.rpartition(":")
+    health_port = int(port) + int(os.environ["EMPORIUM_HEALTH_OFFSET"])
+    for _ in range(3):  # a new pod's NetworkPolicies may not apply yet
+        try:
+            with closing(HTTPConnection(f"{host}.", health_port, timeout=2)) as connection:
+                connection.request("GET", "/metrics")
+                metrics = connection.getresponse().read().decode(errors="replace")
+        except (OSError, HTTPException) as error:
+            if getattr(error, "errno", None) in (socket.EAI_NONAME, socket.EAI_NODATA):
+                break
+            time.sleep(2)
+        else:
+            if found := re.search(r'emporium_build_info{version="(\d+\.\d+\.\d+)', metrics):
+                return found[1]
+            return "0.1.0" if "# TYPE emporium_" in metrics else ""  # 0.1.0 lacks that metric
+    return ""
+
+
+def check_full_stop() -> None:
+    """Exit if an outdated process runs. The record cannot tell, because a tag may be anything."""
+    names = ("EMPORIUM_CATALOG", "EMPORIUM_ORDER", "EMPORIUM_CACHE", "EMPORIUM_FRONTEND")
+    addresses = [each for name in names for each in os.environ.get(name, "").split(",") if each]
+    oldest = [*map(int, os.environ["OLDEST_RELEASE"].split("."))]
+    with ThreadPoolExecutor(len(addresses)) as pool:
+        for address, version in zip(addresses, pool.map(running_version, addresses), strict=True):
+            if version and [*map(int, version.split("."))] < oldest:
+                pod = address.partition(".")[0]
+                sys.exit(f"{pod} runs version {version}. {os.environ['FULL_STOP_ADVICE']}")
 
 
 def skips_switch() -> bool:
@@ -67,6 +103,7 @@ def main() -> None:
             " that clients have. Sync with secrets.tokenRotation=switch first, and give them the"
             " new token. To revoke a leaked token now, increase its generation again."
         )
+    check_full_stop()
     sys.argv[1:] = filter(shrinks, sys.argv[1:])
     if sys.argv[1:]:
         if "NEEDS_CA" in os.environ and not TOKEN.with_name("https-ca.crt").exists():

@@ -92,7 +92,7 @@ and never takes the number of the plain port. */}}
 {{- define "emporium.serviceHttpsPort" -}}
 {{- $own := index .root.Values .role -}}
 {{- $default := add $own.port .root.Values.ports.httpsOffset -}}
-{{- if include "emporium.servesHttps" . -}}
+{{- if include "emporium.tlsSecret" . -}}
 {{- if $own.service.httpsPort -}}
 {{- int $own.service.httpsPort -}}
 {{- else if and (eq ($own.service.type | default "ClusterIP") "ClusterIP") (ne $default (int $own.service.port)) -}}

@@ -24,7 +24,6 @@ EMPORIUM_EDITION: {{ $v.edition | quote }}
 {{- with $v.dialect }}
 EMPORIUM_DIALECT: {{ . | quote }}
 {{- end }}
-{{- /* Omitted by default, because a pinned older image rejects unknown settings. */}}
 {{- if ne (int $v.priceDecimals) 2 }}
 EMPORIUM_PRICE_DECIMALS: {{ int $v.priceDecimals | quote }}
 {{- end }}
@@ -54,8 +53,8 @@ EMPORIUM_LEASE_MS: {{ int64 . | quote }}
 {{- end }}
 EMPORIUM_OPERATOR_TOKEN_FILE: /etc/emporium/secrets/operator-token
 {{- /* EMPORIUM_MANAGE_TOKEN_FILE, EMPORIUM_SELL_TOKEN_FILE, EMPORIUM_READ_TOKEN_FILE,
-EMPORIUM_TOKENS_FILE, EMPORIUM_HTTPS_CERT_FILE, EMPORIUM_HTTPS_KEY_FILE and EMPORIUM_HTTPS_CA_FILE stay unset,
-because older images reject them. They default to the files beside the operator token. */}}
+EMPORIUM_TOKENS_FILE, EMPORIUM_HTTPS_CERT_FILE, EMPORIUM_HTTPS_KEY_FILE and EMPORIUM_HTTPS_CA_FILE stay unset:
+they default to the files beside the operator token. */}}
 {{- $scaled := and (eq .role "frontend") $v.frontend.autoscaling.enabled }}
 {{- if has .role (list "client" "frontend") }}
 EMPORIUM_FRONTEND: {{ include "emporium.addresses" (dict "root" .root "role" "frontend" "count" (ternary $v.frontend.autoscaling.maxReplicas 0 $scaled)) | quote }}
@@ -92,10 +91,6 @@ EMPORIUM_PRIVATE: "true"
 EMPORIUM_FAULTS: {{ $v.faults | quote }}
 EMPORIUM_LOG_LEVEL: {{ $v.logLevel | quote }}
 EMPORIUM_OUTPUT_DIR: ""
-{{- /* Omitted by default, because a pinned older image rejects unknown settings. */}}
-{{- if not $v.monitoring.deprecatedMetrics }}
-EMPORIUM_DEPRECATED_METRICS: "false"
-{{- end }}
 EMPORIUM_SECRET_FILE: /etc/emporium/secrets/internal
 {{- if include "emporium.tlsSecret" . }}
 EMPORIUM_TLS_CERT_FILE: /etc/emporium/tls/tls.crt

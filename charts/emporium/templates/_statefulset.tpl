@@ -1,10 +1,10 @@
 {{/* The number of pods, unless an autoscaler has it. Then it is the present one: without any, Kubernetes
-would go down to one pod when the autoscaler is turned on. */}}
+would go down to one pod when the autoscaler is turned on. An autoscaler does not start a stopped store. */}}
 {{- define "emporium.fixedReplicas" -}}
 {{- $own := index .root.Values .role -}}
 {{- if (get $own "autoscaling" | default dict).enabled -}}
 {{- with (lookup "apps/v1" "StatefulSet" .root.Release.Namespace (include "emporium.roleName" .) | default dict).spec -}}
-{{- int .replicas -}}
+{{- int (.replicas | default $own.replicas) -}}
 {{- end -}}
 {{- else -}}
 {{- int $own.replicas -}}

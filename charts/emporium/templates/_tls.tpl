@@ -6,7 +6,7 @@
   prefer   accept both, dial TLS    HTTP and HTTPS   HTTPS
   require  TLS                      HTTP may close   HTTPS
 
-Files beside the operator token enable HTTPS, because a pinned older image rejects unknown settings. */}}
+Files beside the operator token enable HTTPS. */}}
 
 {{- define "emporium.tlsStep" -}}
 {{- if or .Values.tls.existingSecret .Values.tls.certManager.enabled }}{{ .Values.tls.mode }}{{ else }}off{{ end -}}
@@ -24,27 +24,13 @@ Files beside the operator token enable HTTPS, because a pinned older image rejec
 {{- end -}}
 {{- end }}
 
-{{/* The first image of the space-separated `roles` whose tag is a release without HTTPS and the
-archive token. A digest or another tag does not reveal that. `upTo` is the last minor version to match. */}}
-{{- define "emporium.olderImage" -}}
-{{- $found := "" -}}
-{{- range splitList " " .roles -}}
-{{- $found = $found | default (include "emporium.image" (dict "root" $.root "role" .) | regexFind (printf `.*:0\.[1-%d]\.[0-9]+$` ($.upTo | default 3))) -}}
-{{- end -}}
-{{- $found -}}
-{{- end }}
-
-{{- define "emporium.servesHttps" -}}
-{{- if and (include "emporium.tlsSecret" .) (not (include "emporium.olderImage" (dict "root" .root "roles" .role))) }}true{{ end -}}
-{{- end }}
-
 {{/* A role's public container ports as a list of `name` and `port`. */}}
 {{- define "emporium.listeners" -}}
 {{- $v := .root.Values -}}
 {{- if $v.tls.plainHttp }}
 - {name: public, scheme: http, port: {{ int (index $v .role).port }}}
 {{- end }}
-{{- if include "emporium.servesHttps" . }}
+{{- if include "emporium.tlsSecret" . }}
 - {name: https, scheme: https, port: {{ add (index $v .role).port $v.ports.httpsOffset }}}
 {{- end }}
 {{- end }}
@@ -64,7 +50,6 @@ name: {{ .Values.tls.caConfigMap | default (include "emporium.tlsSecret" (dict "
 `beforeRollout` calls the old pods, and precedes the certificates of a first sync. */}}
 {{- define "emporium.clientCa" -}}
 {{- $https := has (include "emporium.tlsStep" .root) (list "prefer" "require") -}}
-{{- $https = and $https (not (include "emporium.olderImage" (dict "root" .root "roles" (include "emporium.roles" .root)))) -}}
 {{- if and $https .beforeRollout -}}
 {{- range include "emporium.servingPods" .root | fromJsonArray -}}
 {{- $https = and $https (has "https" .ports) -}}
@@ -162,13 +147,6 @@ show an unfinished rollout. They are read only for a release that has or gets TL
 {{- end -}}
 {{- end -}}
 {{- if ne $step "off" -}}
-{{- with $image := include "emporium.olderImage" (dict "root" . "roles" (print (include "emporium.roles" .) " client")) -}}
-{{- range $key, $section := dict "mode" "tls" "plainHttp" "tls" "httpsBackend" "tls" "httpsOffset" "ports" -}}
-{{- if ne (index $v $section $key | toString) (index $v.chartDefaults $section $key | toString) -}}
-{{- fail (printf "%s.%s is %v: it requires images of 0.4.0 or newer, not %s" $section $key (index $v $section $key) $image) -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
 {{- if has (int $v.ports.httpsOffset) (list (int $v.ports.internalOffset) (int $v.ports.healthOffset)) -}}
 {{- fail (printf "ports.httpsOffset is %d: it must differ from ports.internalOffset and ports.healthOffset" (int $v.ports.httpsOffset)) -}}
 {{- end -}}

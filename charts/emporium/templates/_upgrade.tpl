@@ -18,6 +18,8 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 {{- $_ = set $found "persistent" (not (empty .spec.volumeClaimTemplates)) -}}
 {{- range .spec.volumeClaimTemplates }}{{ $_ = set $found "storageClass" (include "emporium.classOfClaim" .) }}{{ end -}}
 {{- $_ = set $found "finalize" (dig "metadata" "annotations" "emporium/finalize" "" .) -}}
+{{- $_ = set $found "appVersion" (dig "metadata" "labels" "app.kubernetes.io/version" "" .) -}}
+{{- $_ = set $found "rolling" (ne (dig "status" "currentRevision" "" .) (dig "status" "updateRevision" "" .)) -}}
 {{- $_ = set $found "env" $env -}}
 {{- end -}}
 {{- toJson $found -}}
@@ -41,24 +43,68 @@ no command that erases data, because a pasted command may reach another cluster.
 {{- fail (join "\n" $lines) -}}
 {{- end }}
 
-{{/* Release c35b047 shares no message version with later ones. It has the same chart version as
-b93e8d8, but only its replicas lack EMPORIUM_REVISION. */}}
-{{- define "emporium.checkFullStop" -}}
-{{- $running := false -}}
-{{- $problem := "the installed release (0.1.0) does not support a rolling upgrade. Nothing was changed." -}}
-{{- range $role := list "catalog" "order" -}}
-{{- $installed := include "emporium.installed" (dict "root" $ "role" $role) | fromJson -}}
-{{- if and $installed.pods $installed.env (not (hasKey $installed.env "EMPORIUM_REVISION")) -}}
-{{- if not $installed.persistent -}}
-{{- fail (printf "%s The %s group has no persistent volumes, so stopping it would lose its data. See docs/operating/upgrading-from-0.1.md" $problem $role) -}}
+{{/* The oldest release whose images run with this chart, and beside this release's images. */}}
+{{- define "emporium.oldestRelease" -}}
+0.7.0
+{{- end }}
+
+{{/* The release of `image` if it is too old; otherwise empty. A tag such as 0.6.0 or 0.6.0-HASH names
+the release. For a digest or another tag, the `appVersion` of the chart that installed it counts. */}}
+{{- define "emporium.outdatedRelease" -}}
+{{- $tag := regexFind `:v?0\.[1-9][0-9]*\.[0-9]+($|[-_@])` (base .image) -}}
+{{- with $tag | default .appVersion | default "" | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
+{{- if semverCompare (print "<" (include "emporium.oldestRelease" $)) . }}{{ . }}{{ end -}}
 {{- end -}}
-{{- $running = true -}}
+{{- end }}
+
+{{- define "emporium.checkImages" -}}
+{{- range append (splitList " " (include "emporium.roles" .)) "client" -}}
+{{- $image := include "emporium.image" (dict "root" $ "role" .) -}}
+{{- if include "emporium.outdatedRelease" (dict "image" $image) -}}
+{{- $path := ternary "image.tag" (print "image.tags." .) (empty (get $.Values.image.tags .)) -}}
+{{- fail (printf "%s selects %s, but this chart requires images of %s or later. Change it, or clear it with --set %s=" $path $image (include "emporium.oldestRelease" $) $path) -}}
 {{- end -}}
 {{- end -}}
-{{- if $running -}}
+{{- end }}
+
+{{/* What Helm and the pre-sync Job advise if an outdated release runs. */}}
+{{- define "emporium.fullStopAdvice" -}}
+{{- $oldest := include "emporium.oldestRelease" . -}}
 {{- $kubectl := printf "kubectl --namespace %s" .Release.Namespace -}}
-{{- $selector := printf "--selector 'app.kubernetes.io/instance=%s,app.kubernetes.io/name=%s,app.kubernetes.io/component!=client'" .Release.Name (include "emporium.name" .) -}}
-{{- fail (printf "%s Stop the store:\n  %s scale statefulset --replicas=0 %s\n  %s wait pod --for=delete --timeout=2m %s\nThen repeat this upgrade without --atomic; the new pods migrate their volumes. See docs/operating/upgrading-from-0.1.md" $problem $kubectl $selector $kubectl $selector) -}}
+{{- $selector := printf "--selector 'app.kubernetes.io/instance=%s,app.kubernetes.io/name=%s,app.kubernetes.io/component in (frontend,cache,catalog,order)'" .Release.Name (include "emporium.name" .) -}}
+A rolling upgrade starts at {{ $oldest }}. Nothing was changed. Upgrade to the chart and images of {{ $oldest }} first
+{{- if and .Values.catalog.persistence.enabled .Values.order.persistence.enabled (not .ephemeral) }}, or stop the store:
+  {{ $kubectl }} scale statefulset --replicas=0 {{ $selector }}
+  {{ $kubectl }} wait pod --for=delete --timeout=2m {{ $selector }}
+Then repeat this upgrade, without an automatic rollback (--atomic).
+{{- else }}. Do not stop the store: a group has no persistent volumes, and would lose its data.
+{{- end }} See docs/operating/upgrading.md#a-full-stop
+{{- end }}
+
+{{/* During a rollout, the pods may be older than their StatefulSet. */}}
+{{- define "emporium.checkFullStop" -}}
+{{- $outdated := "" -}}
+{{- $ephemeral := false -}}
+{{- range $role := list "catalog" "order" "cache" "frontend" -}}
+{{- $own := dict "root" $ "role" $role -}}
+{{- $installed := include "emporium.installed" $own | fromJson -}}
+{{- if $installed.pods -}}
+{{- $ephemeral = or $ephemeral (and (has $role (list "catalog" "order")) (not $installed.persistent)) -}}
+{{- $images := list $installed.image -}}
+{{- range until (ternary (int $installed.pods) 0 $installed.rolling) -}}
+{{- range lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" (include "emporium.roleName" $own) .) | dig "spec" "containers" list -}}
+{{- if eq .name $role }}{{ $images = append $images .image }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- range $image := compact $images -}}
+{{- with include "emporium.outdatedRelease" (dict "image" $image "appVersion" $installed.appVersion) -}}
+{{- $outdated = $outdated | default (printf "the store runs version %s (%s)." . $image) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- with $outdated -}}
+{{- fail (print . " " (include "emporium.fullStopAdvice" (set (pick $ "Release" "Chart" "Values") "ephemeral" $ephemeral))) -}}
 {{- end -}}
 {{- end }}
 
@@ -72,10 +118,6 @@ return to fenced images, and a value left at true would finalize the next releas
 level that an earlier revision requested can stay. */}}
 {{- define "emporium.checkFinalize" -}}
 {{- $level := include "emporium.finalizeLevel" . -}}
-{{- $older := include "emporium.olderImage" (dict "root" . "roles" "client" "upTo" 5) -}}
-{{- if and $level $older -}}
-{{- fail (printf "upgrade.finalize is %s, but the image %s supports only true and false. Set upgrade.finalize=false, or use version 0.6.0 or later" $level $older) -}}
-{{- end -}}
 {{- with $wanted := .Values.upgrade.finalize -}}
 {{- range splitList " " (include "emporium.roles" $) -}}
 {{- $role := dict "root" $ "role" . -}}

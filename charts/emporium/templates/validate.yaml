@@ -39,9 +39,6 @@
 {{- if $v.client.job.enabled }}
 {{- fail "private is true, but the test job's customers have no token. Set client.job.enabled=false" }}
 {{- end }}
-{{- with include "emporium.olderImage" (dict "root" . "roles" (print (include "emporium.roles" .) " client") "upTo" 4) }}
-{{- fail (printf "private is true, but the image %s does not support it. Use version 0.5.0 or later" .) }}
-{{- end }}
 {{- end }}
 {{- if and (eq $v.edition "shop") $v.client.job.enabled (not $v.faults) }}
 {{- fail "client.job.enabled is true, but the job places test orders: in the shop edition it requires faults=true" }}
@@ -61,6 +58,7 @@
 {{- if and $installed (ne $decimals (int $v.priceDecimals)) }}
 {{- include "emporium.refuseChange" (dict "path" "priceDecimals" "new" (int $v.priceDecimals) "old" $decimals "default" 2 "why" "and a change would alter the value of every price" "installed" $installed) }}
 {{- end }}
+{{- include "emporium.checkImages" . }}
 {{- include "emporium.checkTexts" . }}
 {{- include "emporium.checkArchive" . }}
 {{- include "emporium.checkMaps" . }}
@@ -71,10 +69,14 @@
 {{- include "emporium.checkTlsRollout" . }}
 {{- include "emporium.checkStorageClass" . }}
 {{- include "emporium.checkFinalize" . }}
-{{- include "emporium.checkFullStop" . }}
 {{- if gt (len .Values.items) 1000000 }}
 {{- fail (printf "items has %d bytes: must be at most 1000000 to fit in a ConfigMap. Drop unused columns with `emporium check-items FILE --output NEW`" (len .Values.items)) }}
+{{- end }}
+{{- if $v.monitoring.prometheusRule.legacyAlertNames }}
+{{- fail "monitoring.prometheusRule.legacyAlertNames is true, but the alerts have only their current names. Add the names in docs/CHANGELOG.md#removed-names to your routes and silences, and then set it to false" }}
 {{- end }}
 {{- if and $v.monitoring.serviceMonitor.enabled $v.networkPolicy.enabled (not $v.networkPolicy.monitoringFrom) }}
 {{- fail "networkPolicy.monitoringFrom is empty: it must select your Prometheus pods when monitoring.serviceMonitor is enabled" }}
 {{- end }}
+{{- /* Last, so that nobody stops a store for an upgrade that then fails. */}}
+{{- include "emporium.checkFullStop" . }}

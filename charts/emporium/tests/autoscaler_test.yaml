@@ -43,7 +43,7 @@ tests:
   - it: stays through an upgrade
     template: frontend/statefulset.yaml
     kubernetesProvider:
-      scheme:
+      scheme: &scheme
         v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
         apps/v1/StatefulSet:
           gvr: {group: apps, version: v1, resource: statefulsets}
@@ -58,6 +58,20 @@ tests:
       - equal:
           path: spec.replicas
           value: 5
+  - it: is the minimum after a full stop
+    template: frontend/statefulset.yaml
+    kubernetesProvider:
+      scheme: *scheme
+      objects:
+        - {apiVersion: v1, kind: Secret, metadata: {name: other, namespace: other}}
+        - apiVersion: apps/v1
+          kind: StatefulSet
+          metadata: {name: bookstore-emporium-frontend, namespace: shop}
+          spec: {replicas: 0.0}
+    asserts:
+      - equal:
+          path: spec.replicas
+          value: 2
   - it: is that of the values without one
     template: frontend/statefulset.yaml
     set:

@@ -72,27 +72,6 @@ tests:
       - equal:
           path: spec.groups[1].rules[0].annotations.runbook_url
           value: https://example.org/alerts#emporiumreplicamissing
-  - it: an alert can be excluded by its deprecated name
-    template: monitoring/prometheusrule.yaml
-    set:
-      monitoring.prometheusRule.excluded: [EmporiumNoReign]
-    asserts:
-      - notContains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumNoLeader}}
-      - notContains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumLedgerTrouble}}
-  - it: deprecated names replace the current ones and keep their runbooks
-    template: monitoring/prometheusrule.yaml
-    set:
-      monitoring.prometheusRule.legacyAlertNames: true
-    asserts:
-      - notContains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumNoLeader}}
-      - contains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumNoReign}}
-      - contains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumReignsChange}}
-      - contains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumNoMajorityHeard}}
-      - contains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumReplicaLearns}}
-      - contains: {path: "spec.groups[1].rules", any: true, content: {alert: EmporiumLedgerTrouble}}
-      - equal:
-          path: spec.groups[1].rules[0].annotations.runbook
-          value: docs/ALERTS.md#emporiumnoleader
   - it: a name that no alert has is refused
     template: monitoring/prometheusrule.yaml
     set:

@@ -11,11 +11,6 @@ tests:
       - contains:
           path: spec.template.spec.containers[0].env
           content: {name: EMPORIUM_PRIVATE, value: "true"}
-  - it: an older image is rejected
-    template: validate.yaml
-    set: {image.tag: 0.4.0}
-    asserts:
-      - failedTemplate: {errorPattern: "private is true.*0.4.0"}
   - it: faults are rejected
     template: validate.yaml
     set: {faults: true}

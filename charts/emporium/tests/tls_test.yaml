@@ -10,7 +10,7 @@ kubernetesProvider:
       gvr: {version: v1, resource: pods}
       namespaced: true
   objects:
-    # Chart 0.3.0 with internal TLS.
+    # TLS on the internal ports only.
     - apiVersion: v1
       kind: Pod
       metadata: {name: shop-frontend-0, namespace: internal}

@@ -9,56 +9,65 @@ kubernetesProvider:
     apps/v1/StatefulSet:
       gvr: {group: apps, version: v1, resource: statefulsets}
       namespaced: true
+    v1/Pod:
+      gvr: {version: v1, resource: pods}
+      namespaced: true
   objects:
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: running}
+      metadata: {name: bookstore-emporium-catalog, namespace: running, labels: &old {app.kubernetes.io/version: 0.6.0}}
       status: {replicas: 3.0}
-      spec:
+      spec: &byDigest
         replicas: 3.0
-        volumeClaimTemplates: [{metadata: {name: data}}]
-        template: &c35b047
+        volumeClaimTemplates: &claims [{metadata: {name: data}}]
+        template: &digest
           spec:
             containers:
               - name: catalog
-                image: mirror.example/emporium/catalog:0.1.0
+                image: mirror.example:5000/emporium/catalog@sha256:0123
                 env: [{name: EMPORIUM_CATALOG, value: "a,b,c"}]
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: stopping}
+      metadata: {name: bookstore-emporium-catalog, namespace: stopping, labels: *old}
       status: {replicas: 1.0}
-      spec:
-        replicas: 0.0
-        volumeClaimTemplates: [{metadata: {name: data}}]
-        template: *c35b047
+      spec: &stopped {replicas: 0.0, volumeClaimTemplates: *claims, template: *digest}
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: stopped}
+      metadata: {name: bookstore-emporium-catalog, namespace: stopped, labels: *old}
       status: {replicas: 0.0}
-      spec:
-        replicas: 0.0
-        volumeClaimTemplates: [{metadata: {name: data}}]
-        template: *c35b047
+      spec: *stopped
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: ephemeral}
+      metadata: {name: bookstore-emporium-catalog, namespace: ephemeral, labels: *old}
       status: {replicas: 3.0}
-      spec:
-        replicas: 3.0
-        template: *c35b047
+      spec: {replicas: 3.0, template: *digest}
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: b93e8d8, annotations: {emporium/finalize: "6"}}
-      status: {replicas: 3.0}
+      metadata: {name: bookstore-emporium-catalog, namespace: digest, labels: &previous {app.kubernetes.io/version: 0.7.0}}
+      spec: *byDigest
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-frontend, namespace: pinned, labels: *previous}
       spec:
+        replicas: 2.0
+        template: {spec: {containers: [{name: frontend, image: "localhost/emporium/frontend:0.6.0-0123abcd"}]}}
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-catalog, namespace: previous, labels: *old, annotations: {emporium/finalize: "6"}}
+      status: {replicas: 3.0}
+      spec: &byTag
         replicas: 3.0
-        volumeClaimTemplates: [{metadata: {name: data}}]
-        template:
-          spec:
-            containers:
-              - name: catalog
-                image: mirror.example/emporium/catalog:0.1.0
-                env: [{name: EMPORIUM_REVISION}]
+        volumeClaimTemplates: *claims
+        template: {spec: {containers: [{name: catalog, image: "mirror.example/emporium/catalog:0.7.0"}]}}
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-catalog, namespace: halfway, labels: *previous}
+      status: {replicas: 3.0, currentRevision: a, updateRevision: b}
+      spec: *byTag
+    - apiVersion: v1
+      kind: Pod
+      metadata: {name: bookstore-emporium-catalog-0, namespace: halfway}
+      spec: {containers: [{name: catalog, image: "mirror.example/emporium/catalog:0.1.0"}]}
     - apiVersion: apps/v1
       kind: StatefulSet
       metadata: {name: bookstore-emporium-catalog, namespace: shop}
@@ -68,7 +77,7 @@ kubernetesProvider:
           spec:
             containers:
               - name: catalog
-                env: [{name: EMPORIUM_REVISION}, {name: EMPORIUM_EDITION, value: shop}]
+                env: [{name: EMPORIUM_EDITION, value: shop}]
     - apiVersion: apps/v1
       kind: StatefulSet
       metadata: {name: bookstore-emporium-catalog, namespace: private}
@@ -80,7 +89,7 @@ kubernetesProvider:
               - name: catalog
                 env: [{name: EMPORIUM_PRIVATE, value: "true"}]
 tests:
-  - it: c35b047 must be stopped first
+  - it: an outdated release must be stopped first
     template: validate.yaml
     release: {namespace: running}
     asserts:
@@ -105,33 +114,48 @@ tests:
     release: {namespace: stopped}
     asserts:
       - hasDocuments: {count: 0}
-  - it: b93e8d8 can be upgraded while it runs
+  - it: an outdated tag counts under a newer chart, in any role
     template: validate.yaml
-    release: {namespace: b93e8d8}
+    release: {namespace: pinned}
+    asserts:
+      - failedTemplate: {errorPattern: "--replicas=0"}
+  - it: the outdated pods of an unfinished rollout count
+    template: validate.yaml
+    release: {namespace: halfway}
+    asserts:
+      - failedTemplate: {errorPattern: "--replicas=0"}
+  - it: a digest under the previous chart can be upgraded while it runs
+    template: validate.yaml
+    release: {namespace: digest}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: the previous release's tag can be upgraded while it runs, under any chart
+    template: validate.yaml
+    release: {namespace: previous}
     asserts:
       - hasDocuments: {count: 0}
   - it: finalizing cannot be combined with new images
     template: validate.yaml
-    release: {namespace: b93e8d8}
+    release: {namespace: previous}
     set: {upgrade.finalize: true}
     asserts:
       - failedTemplate: {errorPattern: "upgrade.finalize=false"}
   - it: a level can stay set for new images
     template: validate.yaml
-    release: {namespace: b93e8d8}
+    release: {namespace: previous}
     set: {upgrade.finalize: 6}
     asserts:
       - hasDocuments: {count: 0}
   - it: a level cannot be raised together with the images
     template: validate.yaml
-    release: {namespace: b93e8d8}
+    release: {namespace: previous}
     set: {upgrade.finalize: 7}
     asserts:
       - failedTemplate: {errorPattern: "upgrade.finalize=false"}
   - it: the installed images can be finalized
     template: validate.yaml
-    release: {namespace: b93e8d8}
-    set: {upgrade.finalize: true, image.tag: 0.1.0}
+    release: {namespace: previous}
+    set: {upgrade.finalize: true, image.tag: 0.7.0}
     asserts:
       - hasDocuments: {count: 0}
   - it: a shop does not fall back to the default edition

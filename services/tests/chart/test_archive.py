@@ -9,7 +9,7 @@ import pytest
 from emporium.core.ops.config.token_files import archive_token
 from emporium_tools.releases import checkout
 from tests.support import chart
-from tests.support.chart import NAMESPACE, Network, Place, of_kind, render
+from tests.support.chart import NAMESPACE, PREVIOUS_RELEASE, Network, Place, of_kind, render
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
 
@@ -76,6 +76,8 @@ def test_the_archiver_follows_every_replica_without_the_stores_secrets():
         "--catalog": addresses(8001, 5),
         "--retention-days": "30",
         "--base-interval-hours": "6",
+        "--archive-token-file": f"{pod['initContainers'][0]['args'][1]}/archive-token",
+        "--state-file": pod["containers"][0]["readinessProbe"]["exec"]["command"][-1],
     }
     (volume,) = [each for each in pod["volumes"] if "emptyDir" not in each]
     (source,) = volume["projected"]["sources"]
@@ -86,32 +88,26 @@ def test_the_archiver_follows_every_replica_without_the_stores_secrets():
     assert chart.environment(pods[CATALOG]["containers"][0], "")["EMPORIUM_ARCHIVE"] == URL
 
 
-@pytest.mark.parametrize(("release", "catalog"), [("", ""), ("5968580d", ""), ("", "0.3.0")])
-def test_the_archivers_token_follows_a_rotation(release, catalog, tmp_path):
-    """With a 0.3.0 client or catalog, it is the operator token, and a started archiver is ready."""
-    pod = chart.pods(render(*BOTH, f"--set=image.tags.catalog={catalog}"))[ARCHIVER]
-    pinned = bool(release or catalog)
+@pytest.mark.parametrize("release", ["", PREVIOUS_RELEASE])
+def test_the_archivers_token_follows_a_rotation(release, tmp_path):
+    """The archiver waits for the token. The sidecar also runs in a pinned image."""
+    pod = chart.pods(render(*BOTH))[ARCHIVER]
     (sidecar,), (container,) = pod["initContainers"], pod["containers"]
-    source, shared, state = tmp_path / "secret", tmp_path / "shared", tmp_path / "ready"
+    source, shared = tmp_path / "secret", tmp_path / "shared"
     shared.mkdir()
     old, new = "o" * 32, "n" * 32
     source.write_text(old + "\r\n")
-    wrapper = [word.replace("/tmp/ready", str(state)) for word in container["command"][:3]]
-    token = shared / ("operator-token" if pinned else "archive-token")
-    derive = str if pinned else archive_token
-    command = [sys.executable, *sidecar["command"][1:], source, shared, *sidecar["args"][2:]]
+    token = shared / container["command"][3].removeprefix(f"{sidecar['args'][1]}/")
+    command = [sys.executable, *sidecar["command"][1:], source, shared]
     with subprocess.Popen(
         command, cwd=(checkout(release) if release else ROOT) / "services"
     ) as run:
         try:
-            assert subprocess.call([*wrapper, shared, "false"], timeout=30) == 1
-            assert not state.exists()
-            flags = subprocess.check_output([*wrapper, shared, "echo"], text=True).split()
-            assert flags[:2] == ["--token-file" if pinned else "--archive-token-file", str(token)]
-            assert state.exists() == ("--state-file" not in flags) == pinned
-            assert token.read_text() == derive(old)
+            archiver = [*container["command"][:3], token, "cat", token]
+            assert subprocess.check_output(archiver, text=True, timeout=30) == archive_token(old)
             source.write_text(f"{new}\n{old}\n")
-            eventually(lambda: token.read_text().split() == [derive(new), derive(old)], "both")
+            both = [archive_token(new), archive_token(old)]
+            eventually(lambda: token.read_text().split() == both, "both")
         finally:
             run.terminate()
     assert (run.returncode, list(shared.glob("*-token"))) == (0, [token])
@@ -150,7 +146,7 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
     ("source", "optional"), [("", True), (f"{URL}/", True), ("s3://other", False)]
 )
 def test_only_the_stores_own_archive_may_be_absent(source, optional):
-    """Nothing else differs from a plain restore, so an older client image still starts."""
+    """Nothing else differs from a plain restore."""
     usual = f"--set=archive.url={URL},upgrade.finalize=true,restore.history={'0' * 16}-1"
     usual += ",private=false"
     documents = render(usual, f"--set=restore.ifExists=true,restore.from={source}")

@@ -1,5 +1,6 @@
 """Without cluster access, hooks match the voters and guard what `lookup` guards under Helm."""
 
+import http.client
 import runpy
 import socket
 import sys
@@ -24,8 +25,9 @@ def hooks(documents, phase):
     return [each for _, each in sorted(found, key=lambda pair: int(pair[0][WAVE]))]
 
 
-def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME, token=__file__):
-    """Run the first PreSync Job, and return the groups for which it contacts the store."""
+def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME, token=__file__, metrics=None):
+    """Run the first PreSync Job, and return the groups for which it removes voters. `metrics` has
+    the responses of the health ports, by pod."""
     job = of_kind(hooks(wanted, "PreSync"), "Job")[0]
     (container,) = job["spec"]["template"]["spec"]["containers"]
     environ = {each["name"]: each["value"] for each in container["env"]}
@@ -39,7 +41,15 @@ def shrunk(installed, wanted, pods=(), dns=socket.EAI_NONAME, token=__file__):
             raise socket.gaierror(dns, "")
         return [host]
 
+    def connect(host, port, timeout):
+        pod = host.split(".")[0].removeprefix("bookstore-emporium-")
+        assert timeout
+        assert port in (10000, 10001, 10011, 10031)
+        responses = (metrics or {}).get(pod) or socket.gaierror(dns, "")
+        return mock.Mock(**{"getresponse.return_value.read.side_effect": responses})
+
     with (
+        mock.patch.object(http.client, "HTTPConnection", connect),
         mock.patch.dict("os.environ", environ, EMPORIUM_OPERATOR_TOKEN_FILE=str(token)),
         mock.patch("time.sleep"),
         mock.patch.object(sys, "argv", container["command"][2:]),
@@ -65,6 +75,39 @@ def test_a_sync_fails_without_dns_or_the_ca():
         shrunk([], render(), dns=socket.EAI_AGAIN)
     with pytest.raises(SystemExit, match="CA"):
         shrunk(render(FIVE), render("--set=tls.existingSecret=later"))
+
+
+def metrics_of(version):
+    """The part of /metrics that has the version."""
+    return (
+        f'# TYPE emporium_build_info gauge\nemporium_build_info{{version="{version}"}} 1.0'.encode()
+    )
+
+
+@pytest.mark.parametrize(
+    "metrics",
+    [
+        {"catalog-0": [metrics_of("0.7.0")], "order-2": [metrics_of("0.6.0")]},
+        {"frontend-1": iter([TimeoutError(), metrics_of("0.1.0")])},
+        {"cache-0": [b"# TYPE emporium_requests_total counter"]},
+    ],
+)
+def test_an_outdated_release_must_be_stopped_first(metrics):
+    """That needs no record, and precedes the removal of voters."""
+    with pytest.raises(SystemExit, match="--replicas=0"):
+        shrunk([], render(), "catalog-4", metrics=metrics)
+
+
+def test_neither_a_supported_release_nor_an_outage_blocks_a_sync():
+    """The sync may be the repair."""
+    metrics = {
+        "catalog-0": [metrics_of("0.7.0")],
+        "catalog-1": [metrics_of("0.10.0")],
+        "catalog-2": TimeoutError(),
+        "order-0": http.client.IncompleteRead(b""),
+        "order-1": [b"upstream connect error"],
+    }
+    assert shrunk(render(), render(), dns=socket.EAI_AGAIN, metrics=metrics) is None
 
 
 def test_new_images_are_not_finalized_in_the_same_sync():

@@ -1,7 +1,5 @@
 """The chart's TLS at each step. charts/emporium/tests/tls_test.yaml covers the order of steps."""
 
-import subprocess
-
 import pytest
 
 from tests.support import chart
@@ -101,26 +99,10 @@ def test_existing_values_publish_no_new_port_outside_the_cluster(service, ports)
     assert service_ports(render(OWN, values={"frontend": {"service": service}})) == ports
 
 
-def test_existing_values_add_no_setting_that_an_older_image_rejects():
-    """The files beside the operator token enable HTTPS."""
-    for container in chart.containers(render(JOBS, OWN)).values():
-        assert not [n for n in chart.environment(container, "") if "HTTP" in n or "TLS_MODE" in n]
-
-
-@pytest.mark.parametrize(
-    ("usage", "url"),
-    [
-        ("--ca-file", f"https://{FIRST_FRONTEND}:8443"),
-        ("0.3.0", f"http://{FRONTEND}.{NAMESPACE}.svc.cluster.local:8000"),
-    ],
-)
-def test_finalizing_uses_https_if_the_image_has_it(usage, url):
+def test_finalizing_uses_https():
     """An existing certificate names the pods, but not necessarily the Service."""
     command = chart.pods(render(JOBS, OWN))[f"Job {STORE}-finalize"]["containers"][0]["command"]
-    start = command.index("python3")
-    command[start : start + 1] = ["echo", usage]
-    words = subprocess.check_output(command, text=True).split()
-    assert [word for word in words if "://" in word][-1] == url
+    assert [word for word in command if "://" in word] == [f"https://{FIRST_FRONTEND}:8443"]
 
 
 @pytest.mark.parametrize(("https", "port"), [(False, 8000), (True, 8443)])
@@ -196,12 +178,10 @@ def test_traefik_gets_the_ca_before_it_uses_https(given, ca, used):
         "tls.plainHttp=false,tls.existingSecret=",
         "tls.plainHttp=false,tls.mode=prefer",
         "tls.plainHttp=false,ingress.enabled=true",
-        "tls.plainHttp=false,image.tags.frontend=0.3.0",
         "tls.httpsBackend=true,tls.mode=accept",
         "tls.dnsNames={shop.example}",
         "tls.dnsNames={Shop},tls.existingSecret=,tls.certManager.enabled=true",
         "ports.httpsOffset=1000",
-        "ports.httpsOffset=500,image.tags.client=0.3.0",
         "frontend.service.httpsPort=8000",
         "frontend.service.httpsPort=null,frontend.service.type=NodePort,tls.plainHttp=false",
     ],
@@ -210,11 +190,3 @@ def test_a_value_that_cannot_work_is_named(given):
     """Most of these would leave the store unreachable."""
     with pytest.raises(ValueError, match=given.partition("=")[0] + " is "):
         render(OWN, f"--set={given}")
-
-
-def test_a_pinned_older_server_is_called_as_before():
-    """It has neither HTTPS nor the archive token, even if the client image does."""
-    documents = render(JOBS, OWN, "--set=image.tags.catalog=0.3.0")
-    assert "https" not in [p["name"] for p in chart.containers(documents)["catalog"]["ports"]]
-    assert service_ports(documents, f"{STORE}-catalog") == {8001: "public"}
-    assert not [pod for pod in clients(documents) if "https-ca.crt" in mounted(pod)]

@@ -1,6 +1,9 @@
 """The chart accepts the values and the installed objects of earlier releases."""
 
+import re
 import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -29,7 +32,7 @@ def immutable_fields(documents):
 
 
 @pytest.fixture(
-    params=["c35b047", "b93e8d8", "92a41824", "5968580d", "5ca4d97d", "a25a3e3a", "583c7883"]
+    params="c35b047 b93e8d8 92a41824 5968580d 5ca4d97d a25a3e3a 583c7883 7f5e88bf".split()
 )
 def released(request):
     """The chart of a release."""
@@ -45,11 +48,11 @@ def reusing(released, tmp_path):
 
 
 def test_reused_values_render_like_explicit_values(released, reusing):
-    """Absent keys get their defaults in every example of the release."""
+    """Absent keys get their defaults in every example of the release, once its tag is cleared."""
     examples = list((released / "ci").glob("*.yaml"))
     assert examples
     for example in examples:
-        options = (f"--values={example}", "--set=secrets.existing=mine")
+        options = (f"--values={example}", "--set=secrets.existing=mine,image.tag=")
         reused = render(*options, source=reusing)
         explicit = (f"--values={released / 'values.yaml'}", "--set-json=networkPolicy.dnsTo=[]")
         assert reused == render(*explicit, *options)
@@ -97,6 +100,45 @@ def test_new_features_can_be_enabled_with_reused_values(reusing):
     (container,) = archiver["spec"]["template"]["spec"]["containers"]
     assert container["resources"]["limits"] == chart.values()["archive"]["resources"]["limits"]
     assert container["resources"]["requests"]["memory"].endswith("Mi")
+
+
+def test_the_retired_keys_have_no_effect():
+    """A values file may still set them."""
+    rule = "--set=monitoring.prometheusRule.enabled=true"
+    retired = {"deprecatedMetrics": False, "prometheusRule": {"legacyAlertNames": False}}
+    assert render(rule, values={"monitoring": retired}) == render(rule)
+
+
+@pytest.mark.parametrize("given", ["legacyAlertNames=true", "excluded={EmporiumNoReign}"])
+def test_values_that_need_a_removed_alert_name_are_rejected(given):
+    """Routes would silently miss the alert, or an excluded alert would fire."""
+    rule = "monitoring.prometheusRule"
+    with pytest.raises(ValueError, match=given.partition("=")[0]):
+        render(f"--set={rule}.enabled=true,{rule}.{given}")
+
+
+@pytest.mark.parametrize("given", ["tag=0.6.0", "tags.client=0.1.0", "tags.order=v0.5.0-0123abcd"])
+def test_an_outdated_image_is_rejected(given):
+    """Reused values may pin it."""
+    with pytest.raises(ValueError, match=rf"image\.{given.partition('=')[0]} "):
+        render(f"--set=image.{given}")
+
+
+@pytest.mark.parametrize("tag", ["0.7.0", "0.10.0", "10.6.0", "0.0.1", "build-0.6.0"])
+def test_other_tags_are_accepted(tag):
+    """Users may number their own builds."""
+    assert chart.containers(render(f"--set=image.tag={tag}"))["order"]["image"].endswith(tag)
+
+
+def test_the_previous_image_has_every_program():
+    """Reused values may pin it."""
+    options = "--set=backup.enabled=true,archive.url=s3://books,restore.ifExists=true"
+    pods = chart.pods(render(options, "--set=upgrade.finalize=true,client.job.enabled=true"))
+    programs = set(re.findall(r"'-m', '([\w.]+)'", str(pods)))
+    assert len(programs) == 7
+    script = "import importlib, sys; list(map(importlib.import_module, sys.argv[1:]))"
+    tree = checkout(chart.PREVIOUS_RELEASE) / "services"
+    subprocess.run([sys.executable, "-c", script, *programs], cwd=tree, check=True)
 
 
 @pytest.mark.parametrize("key", ["image.registry", "catalog.replicas", "podSecurityContext"])
@@ -165,12 +207,13 @@ def test_contradictory_overrides_are_rejected():
         memory_of_every_role(requests="1Gi", limits="1G")
 
 
-def test_finalizing_only_adds_a_job_that_can_reach_the_frontend():
+@pytest.mark.parametrize(("tls", "url_port", "pod_port"), [(False, 80, 8100), (True, 8543, 8543)])
+def test_finalizing_only_adds_a_job_that_can_reach_the_frontend(tls, url_port, pod_port):
     """The Job works with an existing Secret, TLS and a restricted frontend."""
     values = {
         "secrets": {"existing": "mine"},
         "client": {"syncJobs": False},
-        "tls": {"certManager": {"enabled": True}},
+        "tls": {"certManager": {"enabled": tls}},
         "frontend": {"port": 8100, "service": {"port": 80}},
         "networkPolicy": {"frontendFrom": [{"podSelector": {"matchLabels": {COMPONENT: "proxy"}}}]},
     }
@@ -181,13 +224,13 @@ def test_finalizing_only_adds_a_job_that_can_reach_the_frontend():
     assert [each for each in documents if each not in before] == [record, job]
     assert len(documents) == len(before) + 1
     pod = job["spec"]["template"]
-    url = "http://bookstore-emporium-frontend.bookstore.svc.cluster.local:80"
-    assert url in pod["spec"]["containers"][0]["command"]
+    command = pod["spec"]["containers"][0]["command"]
+    assert command[command.index("--url") + 1].endswith(f".bookstore.svc.cluster.local:{url_port}")
     (volume,) = [each["projected"] for each in pod["spec"]["volumes"] if "emptyDir" not in each]
     assert volume["sources"][0]["secret"]["name"] == "mine"
     source = Place("finalize", NAMESPACE, pod["metadata"]["labels"])
     network = Network(of_kind(documents, "NetworkPolicy"))
-    assert network.allows(source, chart.pod_of(documents, "frontend"), 8100)
+    assert network.allows(source, chart.pod_of(documents, "frontend"), pod_port)
 
 
 def test_a_level_reaches_a_new_job_for_each_image():
@@ -198,7 +241,7 @@ def test_a_level_reaches_a_new_job_for_each_image():
     assert f"--level={NEWEST}" in new["spec"]["template"]["spec"]["containers"][0]["command"]
 
 
-@pytest.mark.parametrize("given", [0, NEWEST + 1, "yes", "7,image.tags.client=0.5.0"])
+@pytest.mark.parametrize("given", [0, NEWEST + 1, "yes"])
 def test_an_unusable_level_is_rejected(given):
     """A future level would finalize the next release at once."""
     with pytest.raises(ValueError, match=r"upgrade.finalize"):

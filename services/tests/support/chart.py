@@ -22,6 +22,7 @@ HELM_VARIABLE: Final = "TEST_HELM"
 SUFFIX: Final = "-values.yaml"
 NAMESPACE: Final = "bookstore"
 NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
+PREVIOUS_RELEASE: Final = "7f5e88bf"
 COMPONENT: Final = "app.kubernetes.io/component"
 
 Document = dict[str, Any]

@@ -29,7 +29,7 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 {{- $v := .Values -}}
 {{- $peers := include "emporium.addresses" (dict "root" . "role" "catalog" "offset" $v.ports.healthOffset) -}}
 {{- $source := include "emporium.restoreSource" . -}}
-{{- /* Only the store's own archive may be absent. Older images ignore a variable, but reject an option. */ -}}
+{{- /* Only the store's own archive may be absent. */ -}}
 {{- $optional := and $v.restore.ifExists (eq (trimSuffix "/" $source) (trimSuffix "/" $v.archive.url)) -}}
 {{- $orders := include "emporium.addresses" (dict "root" . "role" "order" "offset" $v.ports.healthOffset) -}}
 {{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true") (dict "name" "RESTORE_ORDER" "value" $orders)) list $optional -}}

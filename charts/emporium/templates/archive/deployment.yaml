@@ -6,11 +6,10 @@
 {{- $client := dict "root" . "role" "client" }}
 {{- $catalog := include "emporium.addresses" (dict "root" . "role" "catalog") }}
 {{- $command := list "python3" "-m" "emporium.admin._archiver" (include "emporium.literal" $v.archive.url) "--catalog" $catalog "--retention-days" (int $v.archive.retentionDays) "--base-interval-hours" (int $v.archive.baseIntervalHours) }}
-{{- /* The sidecar's file shows whether an image is a pinned 0.3.0. That rejects --state-file, so its
-archiver is ready at once. */}}
 {{- $tokens := "/etc/emporium/archive-token" }}
-{{- $start := `until [ -e "$0"/*-token ]; do sleep 0.2; done; if [ -e "$0/archive-token" ]; then exec "$@" --archive-token-file "$0/archive-token" --state-file /tmp/ready; fi; "$@" --help >/dev/null || exit; touch /tmp/ready; exec "$@" --token-file "$0/operator-token"` }}
-{{- $command = concat (list "sh" "-c" $start $tokens) $command }}
+{{- $token := print $tokens "/archive-token" }}
+{{- $start := `until [ -e "$0" ]; do sleep 0.2; done; exec "$@"` }}
+{{- $command = concat (list "sh" "-c" $start $token) $command (list "--archive-token-file" $token "--state-file" "/tmp/ready") }}
 {{- /* Unlike variables, mounted keys follow changes to their Secret. */}}
 {{- $keys := dict "name" "S3_KEYS_DIRECTORY" "value" "/etc/emporium/archive-keys" }}
 {{- $env := ternary list (list $keys) (empty $v.archive.existingSecret) }}
@@ -61,7 +60,7 @@ spec:
             - -c
             - |
               {{- .Files.Get "files/archive_token.py" | trim | nindent 14 }}
-          args: [/etc/emporium/secrets/operator-token, {{ $tokens }}{{ if include "emporium.olderImage" (dict "root" . "roles" "catalog") }}, --copy{{ end }}]
+          args: [/etc/emporium/secrets/operator-token, {{ $tokens }}]
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             {{- include "emporium.containerSecurity" . | nindent 12 }}

@@ -7,14 +7,12 @@
 {{- end }}
 {{- $frontend := include "emporium.roleName" (dict "root" . "role" "frontend") }}
 {{- $url := printf "http://%s.%s.svc.%s:%d" $frontend .Release.Namespace .Values.clusterDomain (int .Values.frontend.service.port) }}
+{{- if include "emporium.clientCa" (dict "root" .) }}
+{{- $url = printf "https://%s:%d" (include "emporium.frontendHost" .) (add .Values.frontend.port .Values.ports.httpsOffset) }}
+{{- end }}
 {{- $command := list "python3" "-m" "emporium.admin.upgrade" "--url" $url "--token-file" "/etc/emporium/secrets/operator-token" "--wait" (toString $wait) }}
 {{- $level := include "emporium.finalizeLevel" . }}
 {{- with $level }}{{ $command = append $command (print "--level=" .) }}{{ end }}
-{{- if include "emporium.clientCa" (dict "root" .) }}
-{{- /* The last --url counts. A pinned older image has no HTTPS, and keeps the first. */}}
-{{- $https := printf "https://%s:%d" (include "emporium.frontendHost" .) (add .Values.frontend.port .Values.ports.httpsOffset) }}
-{{- $command = concat (list "sh" "-c" `if "$@" --help | grep -q -e --ca-file; then exec "$@" --url "$0"; fi; exec "$@"` $https) $command }}
-{{- end }}
 {{- $job := dict "root" . "role" "client" "token" false "command" $command }}
 {{- /* A level stays set while the pod changes, but `kubectl apply` cannot change a Job. */}}
 {{- $suffix := "" }}

@@ -59,6 +59,9 @@ spec:
 {{- end }}
 {{- $container := first $pod.containers }}
 {{- $_ := set $container "envFrom" (list (dict "prefix" "INSTALLED_" "configMapRef" (dict "name" $name "optional" true))) }}
+{{- $oldest := dict "name" "OLDEST_RELEASE" "value" (include "emporium.oldestRelease" .) }}
+{{- $advice := dict "name" "FULL_STOP_ADVICE" "value" (include "emporium.fullStopAdvice" .) }}
+{{- $_ = set $container "env" (concat $container.env (list $oldest $advice)) }}
 {{- if kindIs "bool" .Values.private }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "PRIVATE_IS_SET" "value" "true")) }}
 {{- end }}

@@ -41,7 +41,7 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
 {{- $memory = append $memory (printf "(max by (namespace, pod) (container_memory_rss{%s,container=%q}) or max by (namespace, pod) (process_resident_memory_bytes{%s,container=~\"%s|\"})) / %.0f > %v" $pods $role $pods $role . (mulf $own.fullMemory (ternary 0.75 1 (eq $role "catalog")))) }}
 {{- end }}
 {{- end }}
-{{- /* Every other kind of problem alerts by its severity. These have alerts of their own, which also work with older images. */ -}}
+{{- /* Every other kind of problem alerts by its severity. These have alerts of their own. */ -}}
 {{- $named := "cannot_sell|ledger_mismatch|diverged|clock_offset|archive|reload_failed|voter_down|voter_without_address|replica_without_vote" }}
 {{- $problems := printf "%s,role=\"frontend\",kind!~%q" $ns $named }}
 {{- $rules := list
@@ -138,20 +138,14 @@ A catalog needs up to 60% more memory to start or to rebuild a peer, so its thre
   (dict "name" "EmporiumBackupFails" "for" (printf "%ds" (add 600 (int .Values.backup.deadlineSeconds))) "severity" "warning"
     "expr" (printf "kube_cronjob_status_last_schedule_time{%s} > (kube_cronjob_status_last_successful_time{%s} or kube_cronjob_created{%s})" $cronjob $cronjob $cronjob)
     "summary" "The latest backup failed") }}
-{{- $legacyNames := dict
-  "EmporiumNoLeader" "EmporiumNoReign"
-  "EmporiumLeaderChanges" "EmporiumReignsChange"
-  "EmporiumNoMajority" "EmporiumNoMajorityHeard"
-  "EmporiumReplicaIsLearner" "EmporiumReplicaLearns"
-  "EmporiumLedgerMismatch" "EmporiumLedgerTrouble" }}
 {{- $excluded := $own.excluded | default list }}
 {{- $names := list }}
 {{- range $rules }}
 {{- $names = append $names .name }}
 {{- end }}
 {{- range $excluded }}
-{{- if not (has . (concat $names (values $legacyNames))) }}
-{{- fail (printf "monitoring.prometheusRule.excluded has %q: must be one of %s" . (join ", " $names)) }}
+{{- if not (has . $names) }}
+{{- fail (printf "monitoring.prometheusRule.excluded has %q: must be one of %s. For renamed alerts, see docs/CHANGELOG.md#removed-names" . (join ", " $names)) }}
 {{- end }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
@@ -177,9 +171,8 @@ spec:
     - name: emporium
       rules:
         {{- range $rules }}
-        {{- $legacyName := get $legacyNames .name | default .name }}
-        {{- if not (or (has .name $excluded) (has $legacyName $excluded)) }}
-        - alert: {{ ternary .name $legacyName (not $own.legacyAlertNames) | quote }}
+        {{- if not (has .name $excluded) }}
+        - alert: {{ .name | quote }}
           expr: {{ .expr | quote }}
           for: {{ .for | quote }}
           labels:
