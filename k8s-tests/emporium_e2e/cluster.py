@@ -43,11 +43,6 @@ LOAD_IMAGES: Final = "make images-load"
 _MAKE_SETTINGS: Final = "MAKEFLAGS ARGS CONTEXT NAMESPACE RELEASE REGISTRY PLATFORMS".split()
 """Variables of `make e2e` or of the shell, which must not reach the installer."""
 NEXT_TAG: Final = "next-message-version"
-PREVIOUS_RELEASE: Final = "b93e8d8"
-SHOP_RELEASE: Final = "92a41824"
-RELEASE_WITHOUT_HTTPS: Final = "5968580d"
-RELEASE_AT_LEVEL_6: Final = "5ca4d97d"
-RELEASE_WITHOUT_PROOFS: Final = "a25a3e3a"
 NEWEST_RELEASE: Final = "7f5e88bf"
 NODES: Final = 3
 ZONE: Final = "topology.kubernetes.io/zone"

@@ -66,9 +66,9 @@ def steps(e2e_run: Run) -> Steps:
 
 @pytest.fixture(scope="session")
 def releases(request: pytest.FixtureRequest) -> tuple[str, ...]:
-    """The releases whose rolling upgrades this session tests."""
-    test = "test_rolling_upgrade_and_rollback"
-    return tuple(item.callspec.id for item in request.session.items if item.originalname == test)
+    """The releases whose upgrades this session tests."""
+    items = [item for item in request.session.items if uses(item, "release")]
+    return tuple(item.callspec.params["release"] for item in items)
 
 
 @pytest.fixture(scope="session")

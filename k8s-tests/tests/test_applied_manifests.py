@@ -9,7 +9,6 @@ import pytest
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
-from emporium_e2e.cluster import PREVIOUS_RELEASE
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import CHART, INSTALL_S, READY_S, RELEASE, STORE, Shop
 from emporium_tools.releases import checkout
@@ -62,8 +61,8 @@ def test_the_secret_survives_repeated_applies(empty: Shop, steps: Steps) -> None
 
 @pytest.mark.usefixtures("full")
 def test_a_released_secret_is_kept_and_rotated(empty: Shop) -> None:
-    """The previous chart rendered the Secret itself."""
-    released = checkout(PREVIOUS_RELEASE) / "charts" / "emporium"
+    """The chart of 0.1.1 rendered the Secret itself."""
+    released = checkout("b93e8d8") / "charts" / "emporium"
     persistent = "--set=catalog.persistence.enabled=true"
     with empty.evidence_of_failure():
         secret = apply(empty, "--show-only=templates/secrets.yaml", chart=released)

@@ -22,7 +22,7 @@ from emporium.core.ops.version import VERSION
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e._s3 import SECRET, Bucket
 from emporium_e2e.client import wait_until
-from emporium_e2e.cluster import CONTEXT, Cluster, build_release_images
+from emporium_e2e.cluster import CONTEXT, NEWEST_RELEASE, Cluster, build_release_images
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.terraform import Terraform
@@ -30,7 +30,6 @@ from emporium_e2e.workload import CHART, GONE_S, INSTALL_S, RELEASE, RESTRICTED,
 from emporium_tools.errors import ProgramError, ToolError
 from emporium_tools.releases import checkout
 
-RELEASED = "b93e8d8"
 PROVISIONER = "rancher.io/local-path"
 FRONTEND = f"service/{STORE}-frontend"
 ADDRESS = "shop.invalid"
@@ -221,9 +220,9 @@ def test_apply_sell_and_destroy(
 
 
 def install_as_released(shop: Shop) -> None:
-    """Do what the released `make aws-install` did, with values of the user's."""
-    tree = checkout(RELEASED)
-    shop.cluster.import_images(build_release_images(RELEASED))
+    """Install the previous release with Helm alone, with values of the user's."""
+    tree = checkout(NEWEST_RELEASE)
+    shop.cluster.import_images(build_release_images(NEWEST_RELEASE))
     manifest = yaml.safe_load((tree / "terraform/kubernetes/storageclass.yaml").read_text("utf-8"))
     shop.kubectl.apply(
         manifest | {"metadata": {"name": shop.namespace}, "provisioner": PROVISIONER}
@@ -232,7 +231,7 @@ def install_as_released(shop: Shop) -> None:
     shop.helm = replace(shop.helm, chart=tree / "charts" / "emporium")
     shop.install(
         f"--values={tree / 'terraform/eks-values.yaml'}",
-        f"--set=image.tag={RELEASED},image.tags.order={RELEASED}",
+        f"--set=image.tag={NEWEST_RELEASE},image.tags.order={NEWEST_RELEASE}",
         f"--set=image.digests.client=sha256:{'0' * 64},tls.certManager.enabled=false",
         "--set=edition=toys,frontend.replicas=1,acknowledge.fewerThanThreeReplicas=true",
         "--set=catalog.replicas=1,order.replicas=1,catalog.persistence.size=2Gi",
@@ -262,7 +261,7 @@ def user_values(shop: Shop) -> dict[str, Any]:
 def test_adoption(store: Shop, terraform: Terraform, steps: Steps) -> None:
     """A released installation keeps its objects, values and data, and no apply deletes data."""
     with store.evidence_of_failure():
-        with steps.step(f"install {RELEASED}"):
+        with steps.step(f"install {NEWEST_RELEASE}"):
             install_as_released(store)
         buy(store, range(5))
         before, data = identities(store), (user_values(store), store.orders(), volumes(store))

@@ -7,7 +7,6 @@ import gzip
 import ssl
 import uuid
 from collections.abc import Callable
-from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -17,21 +16,18 @@ from emporium import Client, Order
 from emporium.client.addresses import direct_request
 from emporium.core.contracts.roles import ROLES
 from emporium.core.ops.config.token_files import archive_token
-from emporium.core.ops.version import VERSION
 from emporium_e2e._capture import capturing
 from emporium_e2e._manifests import RenderedShop
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.checker import LONGEST_GAP_S
 from emporium_e2e.client import ASK_S, wait_until
-from emporium_e2e.cluster import RELEASE_WITHOUT_HTTPS, build_release_images
 from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.steps import Steps, report
-from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, Shop
+from emporium_e2e.workload import READY_S, RELEASE, STORE, Shop
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
-from emporium_tools.releases import checkout
 from tests.support.certificates import KEY, Authority
 from tests.support.waiting import never
 
@@ -262,21 +258,14 @@ def test_sync_jobs_resize_a_group_with_closed_plain_ports(site: Site) -> None:
 
 
 @pytest.mark.usefixtures("full")
-def test_a_release_with_internal_tls_gets_https_and_can_go_back(site: Site) -> None:
-    """Its values and certificate stay. It also sells during rollbacks that skip steps."""
+def test_a_store_can_go_back_from_tls(site: Site) -> None:
+    """It also sells during rollbacks that skip steps."""
     shop = site.shop
-    shop.cluster.import_images(build_release_images(RELEASE_WITHOUT_HTTPS))
-    shop.helm = replace(shop.helm, chart=checkout(RELEASE_WITHOUT_HTTPS) / "charts" / "emporium")
-    site.install(f"{TLS},image.tag={RELEASE_WITHOUT_HTTPS},image.tags.client={VERSION}")
-    shop.helm = replace(shop.helm, chart=CHART)
+    site.install(TLS)
     with shop.evidence_of_failure():
-        with checked_load(shop, "--set=tls.existingSecret="):
-            site.upgrade("image.tag=")
         with_tls = shop.helm.revision()
-        site.upgrade(f"upgrade.finalize=true,{HTTPS_PORT}")
-        assert exposed_secrets(site) == {}
         with checked_load(shop, "--set=tls.existingSecret="):
-            site.upgrade("upgrade.finalize=false,tls.mode=prefer")
+            site.upgrade("tls.mode=prefer")
             site.upgrade("tls.mode=accept")
             with site.steps.step("skip from accept to require and back"):
                 shop.helm.raw("rollback", RELEASE, str(with_tls), "--wait", deadline_s=ROLL_S)

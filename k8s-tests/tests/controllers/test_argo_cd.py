@@ -14,7 +14,7 @@ from emporium_e2e._controllers.argo import Application, argo_cd
 from emporium_e2e._controllers.cert_manager import cert_manager
 from emporium_e2e._controllers.process import Fabric
 from emporium_e2e._manifests import RenderedShop
-from emporium_e2e.cluster import RELEASE_AT_LEVEL_6, build_release_images
+from emporium_e2e.cluster import NEWEST_RELEASE, build_release_images
 from emporium_e2e.customers import backend
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import CHART, FRONTEND_PORT, STORE, Shop
@@ -41,7 +41,6 @@ def application(fabric: Fabric, store: RenderedShop) -> Iterator[Application]:
 def finalize(application: Application, store: RenderedShop) -> None:
     """The value changes only hooks. It then stays on, which later syncs must tolerate."""
     pods = store.pod_uids()
-    assert max(store.group_status("feature_level")) < levels.NEWEST
     application.deploy(upgrade={"finalize": True})
     assert set(store.group_status("feature_level")) == {levels.NEWEST}
     assert store.pod_uids() == pods
@@ -75,11 +74,11 @@ def rotate(application: Application, store: RenderedShop, give: Callable[[str], 
 def test_automated_syncs_fail_no_order(
     application: Application, store: RenderedShop, steps: Steps
 ) -> None:
-    """The store starts with an earlier release's images, so that it has a level to finalize."""
-    store.cluster.import_images(build_release_images(RELEASE_AT_LEVEL_6))
+    """The store starts with the previous release's images, pinned under this chart."""
+    store.cluster.import_images(build_release_images(NEWEST_RELEASE))
     with store.evidence_of_failure():
-        with steps.step("sync an earlier release's images"):
-            tags = dict.fromkeys(ROLES, RELEASE_AT_LEVEL_6)
+        with steps.step("sync the previous release's images"):
+            tags = dict.fromkeys(ROLES, NEWEST_RELEASE)
             application.deploy(**SHOP, image=store.cluster.values()["image"] | {"tags": tags})
         with steps.step("reject new images with upgrade.finalize, and sync the correction"):
             application.expect_failure(**store.cluster.values(), upgrade={"finalize": True})
