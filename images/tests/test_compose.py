@@ -100,7 +100,7 @@ def _store(environment: dict[str, str], *options: str) -> Iterator[Compose]:
 
 def documented_commands() -> list[list[str]]:
     """The arguments that the manual gives to Compose."""
-    text = (ROOT / "docs/operating/compose.md").read_text("utf-8")
+    text = (ROOT / "docs/operating/local.md").read_text("utf-8")
     found = re.findall(r"(?m)^docker compose -f images/compose.yaml (.*)", text)
     return [shlex.split(each, comments=True) for each in found]
 

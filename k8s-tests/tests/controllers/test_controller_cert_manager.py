@@ -1,4 +1,4 @@
-"""The steps of docs/operating/tls.md and tls-changes.md, with real cert-manager and Traefik."""
+"""The steps of docs/operating/tls.md, with real cert-manager and Traefik."""
 
 from __future__ import annotations
 
@@ -142,7 +142,7 @@ def change_issuer(site: Site, authority: Authority) -> None:
     site.apply("cert-manager.io/v1", "Issuer", "company", spec={"ca": {"secretName": "company"}})
     with site.selling("issue from the new CA"):
         site.upgrade(site.example("extraSpec"))
-        wait = documented(r"`kubectl --namespace shop (wait .*)`", "tls-changes.md").split()
+        wait = documented(r"`kubectl --namespace shop (wait .*)`").split()
         site.kubectl.text(*wait, f"--timeout={READY_S:g}s", deadline_s=READY_S + ASK_S)
         assert {site.secret(f"{role}-tls", "ca.crt") for role in PODS} == {ca}
         site.wait_for_pods("has a certificate from the new CA", lambda pod: site.served(pod, ca))

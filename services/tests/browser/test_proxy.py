@@ -95,7 +95,7 @@ def test_the_documented_configuration(
     browser: Browser, store: RunningStore, tmp_path: Path
 ) -> None:
     """Every view and link stays below the public address, also when a frontend is killed."""
-    manual = (ROOT / "docs/operating/reverse-proxy.md").read_text(encoding="utf-8")
+    manual = (ROOT / "docs/operating/local.md").read_text(encoding="utf-8")
     (servers,) = re.findall(r"```nginx\n(.*?)```", manual, re.DOTALL)
     link = "async () => (await fetch('v1/items?limit=1')).headers.get('Link')"
     requested: list[str] = []

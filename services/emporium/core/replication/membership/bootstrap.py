@@ -68,7 +68,7 @@ def other_group(bootstrap: m.Entry, settings: CoreSettings) -> str:
     original = " and ".join(f"{name} {formed[name]!r}" for name in names)
     remedies = [f"to keep this store, set {original} again"]
     if names == ["mode"]:  # no restore changes an edition
-        remedies.append(f"{OTHER_GROUP} as in docs/operating/groups.md")
+        remedies.append(f"{OTHER_GROUP} as in docs/operating/scaling.md")
     return f"{differences} ({'; '.join([*remedies, NEW_STORE])})"
 
 
