@@ -19,7 +19,8 @@ from emporium.core.ledger.json_text import load_object
 from emporium.core.ledger.records import change_of, payload_bytes
 from emporium.core.ledger.sales import Ledger
 from emporium.core.ops.terminal import plural
-from emporium.roles.catalog.items.inventory import Inventory, Item
+from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.items.item_writes import ROW_CHARACTERS
 from emporium.roles.catalog.state_machine import CatalogState
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from emporium.core.contracts.messages.catalog_requests import (
     LedgerPart,
     LedgerRecord,
@@ -33,12 +31,6 @@ def rows_in(
         return [(decode_row(message.row), message.row)]
     records = (message.sale,) if isinstance(message, StockTaken) else message.sales
     return [(record, row_of(0, record)) for record in records]
-
-
-def records_only(callback: Callable[..., None]) -> Callable[..., None]:
-    """Wrap a callback written for release 0.2.0, which expects a context and decoded records, so
-    that it can be called with `ReceivedRow` pairs."""
-    return lambda context, *rows: callback(context, *[record for record, _ in rows])
 
 
 def required_level(record: LedgerRecord) -> int:

@@ -356,12 +356,9 @@ class MessageAuthenticator:
 class FrameReader:
     """Splits bytes into authenticated frame bodies. Call `feed`, then `next_body` until None."""
 
-    def __init__(
-        self, authenticator: MessageAuthenticator, bound: int = MAXIMUM_BODY_BYTES
-    ) -> None:
+    def __init__(self, authenticator: MessageAuthenticator) -> None:
         """`authenticator` checks the incoming direction."""
         self._authenticator = authenticator
-        self._bound = bound
         self._buffer = bytearray()
 
     def feed(self, data: bytes) -> None:
@@ -373,7 +370,7 @@ class FrameReader:
         buffer = self._buffer
         if len(buffer) < _LENGTH.size:
             return None
-        end = _HEADER.size + body_length(buffer, self._bound)
+        end = _HEADER.size + body_length(buffer)
         if len(buffer) < end:
             return None
         _, code = _HEADER.unpack_from(buffer)

@@ -198,11 +198,6 @@ class JournalReport:
         return not self.problems
 
 
-def verify_journal(path: Path) -> JournalReport:
-    """Verify a journal as `read_journal` does, and return only the report."""
-    return read_journal(path)[0]
-
-
 def read_journal(
     path: Path,
     show_rows: Progress | None = None,

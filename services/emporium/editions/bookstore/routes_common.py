@@ -14,7 +14,7 @@ from emporium.core.http.web import request_ids, web
 from emporium.editions.bookstore import replies
 from emporium.editions.money import cents_as_text
 
-SUCCESS, FAILED, UNKNOWN = "Success", "Failed", replies.UNKNOWN
+SUCCESS, FAILED = "Success", "Failed"
 _ITEM_RULE: Final = "must be a book's item number, such as 1"
 
 

@@ -100,7 +100,7 @@ from emporium.roles.catalog.idempotency.fingerprints import KeyedRequest
 from emporium.roles.catalog.idempotency.refusals import COST_BYTES
 from emporium.roles.catalog.items.cache_keys import merged
 from emporium.roles.catalog.items.figures import figures_of
-from emporium.roles.catalog.items.inventory import Item
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.items.restocker import Restocker, RestockPlan
 from emporium.roles.catalog.orders.expirer import Expirer
 from emporium.roles.catalog.orders.order_batcher import OrderBatcher

@@ -88,7 +88,8 @@ from emporium.roles.catalog.items.data_sets import (
     first_row,
     sells_within_stock_of,
 )
-from emporium.roles.catalog.items.inventory import Inventory, Item, details_of, view_of
+from emporium.roles.catalog.items.inventory import Inventory, details_of, view_of
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.items.item_writes import ItemWrites
 from emporium.roles.catalog.items.supply import apply_edit, supply_rejection
 from emporium.roles.catalog.orders.holds import Holds
@@ -331,12 +332,6 @@ class CatalogState:
             return StockTaken(sale)
         table = self.overflow.table_of(request_id)
         return TakeRefused(table.rejection(request_id).reason) if table else None
-
-    def refusal(self, request: TakeStock) -> TakeRefused | None:
-        """The rejection that a plain purchase would get now, or None if it would succeed."""
-        cart = as_cart(request)
-        basket = self._rule.basket(cart, self.cluster_time)
-        return as_refusal(self._rejection(cart, basket, request.side))
 
     def _rejection(self, cart: shop.PlaceOrder, basket: Basket, side: str) -> shop.Rejection | None:
         found = self._rule.rejection(cart, basket, side, sells_within_stock=self.sells_within_stock)

@@ -34,7 +34,7 @@ from emporium.core.contracts.messages.catalog_requests import (
 from emporium.core.contracts.messages.failures import NotLeader
 from emporium.core.contracts.messages.ledger_rows import LedgerRows
 from emporium.core.contracts.rules.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
-from emporium.core.ledger.received_rows import records_only, rows_in
+from emporium.core.ledger.received_rows import rows_in
 from emporium.core.ledger.records import payload_bytes
 from emporium.core.node.node import Context, GroupMember
 from emporium.core.node.pending_requests import Background, CallReplica, PendingRequests
@@ -63,15 +63,13 @@ class LedgerFollower:
         recorder: SaleRecorder,
         registered_now: Callable[[Context], None],
         sales_observed: Callable[..., None],
-        *,
-        with_text: bool = False,
     ) -> None:
         self._state = state
         self._pending = pending_requests
         self._watch = watch
         self._recorder = recorder
         self._registered_now = registered_now
-        self._sales_observed = sales_observed if with_text else records_only(sales_observed)
+        self._sales_observed = sales_observed
         self._running = False
         self._begin(inf)
 

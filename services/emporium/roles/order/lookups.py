@@ -34,7 +34,7 @@ from emporium.core.contracts.messages.order_requests import (
     ReadOrder,
 )
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL, level_problem, text_problem
-from emporium.core.ledger.received_rows import ReceivedRow, records_only, rows_in
+from emporium.core.ledger.received_rows import ReceivedRow, rows_in
 from emporium.core.ledger.records import order_count, places_order
 from emporium.core.node.node import Context
 from emporium.core.node.pending_requests import (
@@ -70,7 +70,7 @@ class Registration(Protocol):
 
 class OrderLookups:
     """Handles ReadOrder, OrdersSince and FindPurchase. `sale_observed` receives each ledger row
-    that the catalog returns, as a (record, text) pair if `with_text` is set."""
+    that the catalog returns, as a (record, text) pair."""
 
     def __init__(
         self,
@@ -78,15 +78,13 @@ class OrderLookups:
         watch: CatalogWatch,
         registration: Registration,
         forwarding: Forwarding,
-        sale_observed: Callable[..., None],
-        *,
-        with_text: bool = False,
+        sale_observed: Callable[[Context, ReceivedRow], None],
     ) -> None:
         self._orders = orders
         self._watch = watch
         self._registration = registration
         self._forwarding = forwarding
-        self._sale_observed = sale_observed if with_text else records_only(sale_observed)
+        self._sale_observed = sale_observed
         self._waiting = 0
 
     def read(self, context: Context, request: Request) -> HeldReply | Steps:

@@ -19,7 +19,6 @@ from collections.abc import Iterable
 
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord, Sale
 from emporium.core.contracts.messages.clock import ClockShifted
-from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.ledger.received_rows import ReceivedRow, required_level
 from emporium.core.ledger.records import continues, order_count
 from emporium.core.ledger.sales import chain_of, check_side, row_of
@@ -98,15 +97,13 @@ class SaleSequencer:
         return self._buffer[rows[at]] if at < len(rows) else None
 
     def ready(
-        self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True, level: int = levels.NEWEST
+        self, limit: int = IN_FLIGHT_LIMIT, *, level: int = levels.NEWEST
     ) -> list[LedgerRecord]:
         """Return at most `limit` rows to propose next, and mark them as proposed.
 
-        Stop before the first row that needs a feature level above `level`. If `events` is false,
-        also stop before the first `LedgerEvent` row. An order that replaces another order has two
-        rows, which are returned together even if that exceeds `limit`.
+        Stop before the first row that needs a feature level above `level`. An order that replaces
+        another order has two rows, which are returned together even if that exceeds `limit`.
         """
-        level = level if events else min(level, EVENTS_LEVEL - 1)
         last = min(self.reach, self.recorded + IN_FLIGHT_LIMIT, self.proposed + limit)
         rows, size = [], 0
         while self.proposed < last and size < BATCH_BYTES:

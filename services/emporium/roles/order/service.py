@@ -108,7 +108,6 @@ class OrderService(Prefetching):
             # No callback when the catalog accepts this leader: `Submissions.tick` polls for that.
             lambda _context: None,
             self._rows_observed,
-            with_text=True,
         )
         # The first and last log index that this replica missed while it was down; initially none.
         self._missed_entries = (1, 0)
@@ -119,7 +118,6 @@ class OrderService(Prefetching):
             self._ledger_follower,
             self._forwarding,
             self._rows_observed,
-            with_text=True,
         )
         self._submissions: Submissions = Submissions(
             *(self._pending, self._orders, self.watch, self._ledger_follower),

@@ -116,8 +116,8 @@ class Submissions:
         *,
         next_number: Callable[[Context], int],
         leader_changed: Callable[[Context], None],
-        committing: Callable[[int], bool] = lambda _row: False,
-        cluster_time: Callable[[float], int] = lambda _now: 0,
+        committing: Callable[[int], bool],
+        cluster_time: Callable[[float], int],
     ) -> None:
         self._pending, self._orders, self._watch = pending, orders, watch
         self._ledger_follower = follower

@@ -23,7 +23,7 @@ from emporium.cli import main as cli
 from emporium.core.ops.errors import JournalError
 from emporium.core.ops.files import JOURNAL
 from emporium.core.storage import restore
-from emporium.core.storage.backup import verify_journal
+from emporium.core.storage.backup import read_journal
 from emporium.core.storage.journal import Journal
 from emporium.lab.workload.store import Store
 from emporium.local.errors import LocalError
@@ -162,7 +162,7 @@ def test_read_only_journal_includes_its_write_ahead_log(tmp_path, omitted):
         journal.write(History().form())
         shutil.copytree(data, tmp_path / "copy", ignore=shutil.ignore_patterns(omitted))
     with mounted(tmp_path / "mount", "-o", "bind,ro", str(tmp_path / "copy")) as place:
-        report = verify_journal(place)
+        report = read_journal(place)[0]
     assert (report.problems, report.last_index) == ((), 1)
 
 
@@ -227,7 +227,7 @@ def test_copy_in_a_pod_is_whole_if_the_replica_stops_meanwhile(tmp_path, monkeyp
             in_pod.copy(tmp_path, out)
     out.seek(0)
     unpack("pod", out, tmp_path / "copy")
-    assert verify_journal(tmp_path / "copy").problems == ()
+    assert read_journal(tmp_path / "copy")[0].problems == ()
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ import pytest
 
 from emporium.core.ops.errors import DiskFull
 from emporium.core.replication.messages import Entry
-from emporium.core.storage.backup import verify_journal
+from emporium.core.storage.backup import read_journal
 from emporium.core.storage.data_folder import AMNESIAC, FRESH, INTACT, DataFolder, Opened
 from emporium.core.storage.journal_failures import POISONED
 from tests.support.sampling import sampled
@@ -173,7 +173,7 @@ def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(
         with writer.running() as process:
             writer.read(process, until=len(writer.acknowledged) + chance.randint(20, 200))
         assert writer.outcome == (INTACT if number else FRESH)
-        report = verify_journal(tmp_path / "data")
+        report = read_journal(tmp_path / "data")[0]
         assert report.whole, report.problems
         found = look(tmp_path / "data")
         assert found.outcome == INTACT
@@ -190,7 +190,7 @@ def test_check_beside_a_running_process_doesnt_disturb_it(tmp_path: Path, checks
         writer.read(process, until=10)
         counters = []
         for _ in range(checks):
-            report = verify_journal(tmp_path / "data")
+            report = read_journal(tmp_path / "data")[0]
             assert report.whole, report.problems
             counters.append(report.counter)
             # What was acknowledged before the check waits in the pipe: only what is newer than what

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium.core.http.web.logged_keys import loggable
+from emporium.core.ops.telemetry.key_digests import key_digest
 from emporium.lab.workload.store import Store
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -85,7 +85,7 @@ def test_the_trace_of_a_purchase(collector: Collector, store: tuple[str, StoreFo
     assert {span.host for span in spans} == {socket.gethostname()}
     request, _, purchase, take, append, invalidate, order_append = spans
     assert request.attributes["http.response.status_code"] == 201
-    assert purchase.attributes["request_id"] == loggable({}, "a-traced-purchase-2", 0)
+    assert purchase.attributes["request_id"] == key_digest("a-traced-purchase-2")
     assert "a-traced-purchase" not in repr(spans)
     assert take.attributes["order"] == 2
     for entry in (append, order_append):

@@ -6,16 +6,12 @@ from contextlib import ExitStack
 import flask
 import pytest
 
-from emporium.core.contracts.messages.order_requests import OrderMissing, Purchase, PurchaseRefused
-from emporium.core.http.web import web
 from emporium.core.ops import errors
-from emporium.editions.bookstore import Bookstore, routes_common
-from emporium.editions.market import routes_requests
-from emporium.editions.market.dialects import TOYS
+from emporium.editions.bookstore import Bookstore
 from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory.frontend import MAX_WAITING, make_frontend
 from tests.support.in_memory.loop_server import THREADS, Server
-from tests.unit.roles.frontend.api.test_loop_routes import JSON, KEY, ORDER, purchases, request
+from tests.unit.roles.frontend.api.test_loop_routes import JSON, ORDER, purchases, request
 
 PURCHASES = [
     ("bookstore", "GET /buy?item_number=1", b""),
@@ -132,15 +128,3 @@ def test_the_hooks_of_a_derived_edition_still_apply(serve, monkeypatch, add_hook
     monkeypatch.setattr(Bookstore, "routes", routes)
     response = serve(make_frontend()).ask(request("GET /buy"))
     assert (response.status, response.body) == (418, b"/buy")
-
-
-def test_the_released_helpers_return_flask_responses():
-    """Other editions call them from Flask routes."""
-    purchase = Purchase("1", 1, "buy", KEY, forwarded=False)
-    responses = (
-        routes_common.unknown(KEY),
-        routes_requests.reply((200, {})),
-        routes_requests.purchased(TOYS, purchase, PurchaseRefused("out_of_stock"), {}),
-        routes_requests.order_found(TOYS, web.Limits(), OrderMissing(1), ""),
-    )
-    assert [each.status_code for each in responses] == [503, 200, 404, 404]

@@ -13,8 +13,7 @@ import signal
 import socket
 import threading
 from collections.abc import Callable
-from functools import cached_property, partial
-from types import SimpleNamespace
+from functools import partial
 from typing import Any, ClassVar, Final
 
 import uvloop
@@ -82,50 +81,12 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
 class AsgiWorker(Worker):  # type: ignore[misc]
     """Serves a role's WSGI application: async routes on the event loop, and others in threads."""
 
-    CONFIG_KWARGS: ClassVar[dict[str, Any]] = {
-        "http": "httptools",
-        "ws": "none",
-        "interface": "asgi3",
-        "lifespan": "off",
-        "access_log": False,
-        "proxy_headers": False,
-        "server_header": False,
-        "callback_notify": None,
-        "limit_max_requests": None,
-        # A pipelined request starts within the previous request's task, and must not inherit its
-        # context variables.
-        "reset_contextvars": True,
-    }
     drain_ms: ClassVar[float] = 0.0
     timeouts: ClassVar[Timeouts] = Timeouts()
     quitting = False
     _leaving = _serving = False
     stopped: Wakeup | None = None
     _ends_drain: Callable[[], bool] = staticmethod(lambda: False)
-
-    @cached_property
-    def config(self) -> Any:
-        """Return a `uvicorn.Config`, for subclasses that were written for uvicorn's worker. If
-        uvicorn is not installed, return a plain object with the same settings. This server does not
-        read it."""
-        settings = {
-            "app": None,
-            "log_config": None,
-            "timeout_keep_alive": self.cfg.keepalive,
-            "timeout_notify": self.timeout,
-            "forwarded_allow_ips": self.cfg.forwarded_allow_ips,
-            "backlog": self.cfg.backlog,
-        } | self.CONFIG_KWARGS
-        try:
-            from uvicorn import Config  # noqa: PLC0415 (optional)
-        except ImportError:
-            return SimpleNamespace(**settings)
-        return Config(**settings)
-
-    async def callback_notify(self) -> None:
-        """Tell the master that this worker is alive. For subclasses that expect uvicorn's
-        worker."""
-        self.notify()
 
     def init_process(self) -> None:
         """Initialize the forked worker: make it exit when gunicorn's master dies, then load the

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from http import HTTPStatus
 from typing import Any, Final
 
@@ -50,16 +50,3 @@ def problem_parts(
     if status == HTTPStatus.SERVICE_UNAVAILABLE:
         headers.append(("Retry-After", documents.retry_after(retry_after_ms)))
     return int(code), headers, documents.encode(value)
-
-
-def raw_response(
-    status: int, headers: Iterable[tuple[str, str]], body: bytes, *, close: bool = True
-) -> bytes:
-    """Serialize a status, headers and body as an HTTP/1.1 response."""
-    lines = (
-        f"HTTP/1.1 {status} {HTTPStatus(status).phrase}",
-        f"Connection: {'close' if close else 'keep-alive'}",
-        *(f"{name}: {value}" for name, value in headers),
-        f"Content-Length: {len(body)}",
-    )
-    return "\r\n".join([*lines, "", ""]).encode("latin-1") + body

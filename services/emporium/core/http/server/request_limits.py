@@ -67,10 +67,6 @@ class RequestLimits:
         # The size of the trailers received so far. It is None until the body's last chunk.
         self._trailer_bytes: int | None = None
 
-    def transfer_budget(self) -> None:
-        """Do nothing. `ClientConnection` charges the request's memory to the input budget
-        itself."""
-
     def memory_bytes(self) -> int:
         """The estimated memory of the request while it arrives or waits. Only received bytes count,
         so that a client cannot exhaust the server's memory budget for requests just by sending a

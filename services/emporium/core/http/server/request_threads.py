@@ -47,9 +47,8 @@ class RequestThreads:
         place.job = job
         place.taken.release()
 
-    def shutdown(self, wait: bool = False) -> None:  # noqa: FBT001, FBT002 (as in Executor)
-        """End the threads when the jobs are done; `wait` has no effect."""
-        del wait
+    def shutdown(self) -> None:
+        """End the threads when the jobs are done."""
         with self._lock:
             self._closed = True
             idle, self._idle = self._idle, []

@@ -179,15 +179,9 @@ def require_archiver(limits: Limits) -> None:
         raise errors.Unauthorized("this route requires the archive token or the operator token")
 
 
-def require_to_order(limits: Limits, authorization: str | None) -> None:
-    """Raises Unauthorized unless a request with this `Authorization` header may place an order.
-    Needs no request context."""
-    require_buyer(limits, {"HTTP_AUTHORIZATION": authorization})
-
-
-def require_buyer(limits: Limits, environ: WSGIEnvironment | None = None) -> None:
-    """Raises Unauthorized unless a request, by default the current one, may place an order."""
-    if not may_order(limits, environ):
+def require_buyer(limits: Limits) -> None:
+    """Raises Unauthorized unless the current request may place an order."""
+    if not may_order(limits):
         raise _unauthorized("ordering", SELL)
 
 

@@ -228,11 +228,6 @@ class Traced:
 # --- errors ---
 
 
-def problem(error: errors.EmporiumError) -> Response:
-    """Convert an error to a Flask response with a problem document (RFC 9457)."""
-    return problems.problem_reply(error).to_flask()
-
-
 def _answer_error(error: Exception) -> Response:
     if isinstance(error, NotFound) and request.url_rule is None:
         error = NotFound(_paths())

@@ -6,10 +6,7 @@ of the preceding fact. A viewer gets the retained facts that it has missed, and 
 gets more only after its earlier output has been sent, so a slow viewer skips intermediate states
 and needs bounded memory.
 
-The worker's event loop sends the events (`server/dispatcher.py`), so no viewer holds a thread. If
-Flask serves the stream in a thread instead, the response body raises `Follows` after its first
-events. `compat/threaded_worker.py` catches that exception, and continues the stream without the
-thread.
+The worker's event loop sends the events (`server/dispatcher.py`), so no viewer holds a thread.
 """
 
 from __future__ import annotations
@@ -29,15 +26,6 @@ LOOKING_MS: Final = 60_000.0
 """The maximum duration of a stream. The viewer then reconnects, which gives other clients a chance
 to get its slot."""
 RETRY_AFTER_MS: Final = 15_000
-
-
-class Follows(BaseException):
-    """Tells the server to continue a stream without its request thread. It is a BaseException, so
-    that error handlers do not turn it into a response."""
-
-    def __init__(self, viewer: Viewer) -> None:
-        super().__init__()
-        self.viewer = viewer
 
 
 class Feed:
@@ -66,12 +54,9 @@ class Feed:
         """Call `tell`, in any thread, when there are new events."""
         self._tell = tell
 
-    def publish(self, facts: Sequence[tuple[int, bytes]], state: bytes) -> None:
-        """Publish facts, whose numbers must not decrease, and the state after them."""
-        self.publish_lazily(facts, lambda: state)
-
-    def publish_lazily(self, facts: Sequence[tuple[int, bytes]], make: Callable[[], bytes]) -> None:
-        """Like `publish`, but if there are no viewers, `make` is not called until one connects."""
+    def publish(self, facts: Sequence[tuple[int, bytes]], make: Callable[[], bytes]) -> None:
+        """Publish facts, whose numbers must not decrease, and the state after them. If there are no
+        viewers, `make` is not called until one connects."""
         state = cache(make)
         if self._viewers:
             state()  # build it now, so that the event loop need not
@@ -144,7 +129,6 @@ class Viewer:
         self.feed = feed
         self.seen = seen
         self.edition = 0  # the version of the last state that it received
-        self.taken_over = False  # the server continues the stream outside the request thread
         self.is_revoked: Callable[[], bool] = lambda: False
         self._until = until
 
@@ -161,13 +145,3 @@ class Viewer:
     def leave(self) -> None:
         """Leave the feed."""
         self.feed.leave(self)
-
-    def answer_closed(self) -> None:
-        """Leave the feed when the Flask response closes, unless the server continues the stream."""
-        if not self.taken_over:
-            self.leave()
-
-    def follow(self) -> Follows:
-        """Return the exception that hands the stream from the request thread to the server."""
-        self.taken_over = True
-        return Follows(self)

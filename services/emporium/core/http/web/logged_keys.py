@@ -11,7 +11,6 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from emporium.core.http.web.limits import Limits
-from emporium.core.ops.telemetry.key_digests import key_digest
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -32,8 +31,3 @@ def is_public(environ: WSGIEnvironment, status: int) -> bool:
     error may occur before that check. Only a status in `_SETTLING` shows that the key has passed
     the check."""
     return status in _SETTLING and bool(environ.get(_PUBLIC))
-
-
-def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
-    """Return the idempotency key as it may be logged: in plain text if public, or as a digest."""
-    return key if is_public(environ, status) else key_digest(key)

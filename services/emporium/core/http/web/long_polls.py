@@ -25,9 +25,9 @@ just before that poll starts to wait."""
 class LongPoll:
     """One waiting request. `body` is its response, or None if there is none yet. Thread-safe."""
 
-    def __init__(self, wait_ms: float, body: bytes | None = None) -> None:
+    def __init__(self, wait_ms: float) -> None:
         """The poll ends after `wait_ms` at the latest."""
-        self.body = body
+        self.body: bytes | None = None
         self.until = SYSTEM.now_ms() + wait_ms
         self._lock = threading.Lock()
         self._ended = threading.Event()

@@ -1,13 +1,13 @@
 """Routes that run on the event loop, without Flask's request context and without a thread.
 
 Such a route is an ordinary entry in Flask's URL map, decorated with `async_route`. The worker calls
-its coroutine directly. Under any other WSGI server, Flask runs the same coroutine in its thread.
+its coroutine directly. If the request needs a thread, as HEAD does, Flask runs the same coroutine.
 """
 
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from flask import Flask, Response
@@ -50,7 +50,6 @@ REMEMBERED_PATHS: Final = 4_096
 _MATCH: Final = "emporium.match"
 
 Handler = Callable[..., Coroutine[Any, Any, Reply]]
-Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
 
 
 class Queue(NamedTuple):

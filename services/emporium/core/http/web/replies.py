@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -24,11 +24,10 @@ class Reply:
     sent: Callable[[], None] | None = None
 
     def to_flask(self) -> Response:
-        """Convert this reply to a Flask `Response`."""
-        if self.viewer is None:
-            return Response(self.body, self.status, self.headers)
-        response = Response(_stream(self.body, self.viewer), self.status, self.headers)
-        response.call_on_close(self.viewer.answer_closed)
+        """Convert this reply to a Flask `Response`. A stream then ends after `body`."""
+        response = Response(self.body, self.status, self.headers)
+        if self.viewer is not None:
+            response.call_on_close(self.viewer.leave)
         return response
 
 
@@ -40,8 +39,3 @@ def json_reply(value: object, status: int, headers: Mapping[str, str]) -> Reply:
 def encoded_reply(body: bytes, headers: Mapping[str, str], status: int = HTTPStatus.OK) -> Reply:
     """A response whose JSON is already encoded."""
     return Reply(status, [("Content-Type", "application/json"), *headers.items()], body)
-
-
-def _stream(first: bytes, viewer: Viewer) -> Iterator[bytes]:
-    yield first
-    raise viewer.follow()

@@ -47,12 +47,6 @@ class DeferredUpdates(Collector):
         self._batches.append(batch)
         return batch.add
 
-    def add(self, *updates: tuple[Callable[[float], None], float]) -> None:
-        """Call each function with its value at once, as in `add((counter.inc, 1))`. This method
-        remains for programs written against release 0.4.0."""
-        for update, value in updates:
-            update(value)
-
     def collect(self) -> Iterable[Metric]:
         """Apply the queued updates. This collector has no metrics of its own."""
         for batch in self._batches:

@@ -18,7 +18,6 @@ from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamil
 from prometheus_client.registry import Collector
 
 from emporium.core.ops import certificate_files, watched_files
-from emporium.core.ops.telemetry import logs
 from emporium.core.ops.telemetry.best_effort import best_effort
 from emporium.core.ops.telemetry.deferred import DeferredUpdates
 from emporium.core.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
@@ -42,7 +41,6 @@ OUTCOMES: Final = (
 )
 """Outcomes of a purchase and their usual reasons. Their counters are initialized to 0, because
 Prometheus needs an earlier sample to see an increase, and would otherwise miss the first event."""
-_log = logs.logger("health")
 
 Status = Mapping[str, Any]
 

@@ -193,7 +193,7 @@ class Rows:
     def resume(self, length: int) -> None:
         """Reset the state to the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
-        self.waiting_characters = self.waiting_keys = 0  # `waiting_keys` counts secondary keys
+        self.waiting_characters = 0
         # The rows after `_on_disk`, as parallel lists. Creating an object for each row would cost
         # more than writing the row.
         self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
@@ -305,7 +305,6 @@ class Rows:
         primary, *secondary = key.split("\n")
         self._primary.append(primary)
         self._numbers[primary] = number
-        self.waiting_keys += len(secondary)
         for each in set(secondary):
             self._secondary.setdefault(each, []).append(number)
 
@@ -332,7 +331,7 @@ class Rows:
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)
         keys, texts = self._keys[start:], self._texts[start:]
-        self._taken, self.waiting_characters, self.waiting_keys = self.length, 0, 0
+        self._taken, self.waiting_characters = self.length, 0
         if self.table.last <= taken:
             return numbers, keys, texts
         new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))

@@ -8,7 +8,7 @@ from itertools import filterfalse
 from operator import attrgetter
 
 from emporium.core.contracts.messages.cache_requests import LISTS, item_key, topic_key
-from emporium.roles.catalog.items.inventory import Item
+from emporium.roles.catalog.items.item import Item
 
 _FEW_ITEMS = 4  # the keys of small combinations, such as a ticket and its hall, are memoized
 _id_and_topic = attrgetter("item", "topic")

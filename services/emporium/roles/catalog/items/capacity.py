@@ -37,7 +37,8 @@ from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL, OCCUPA
 from emporium.core.contracts.rules.extended import editing
 from emporium.core.contracts.rules.used_items import uses_of
 from emporium.core.ledger.live_orders import UsedUnits
-from emporium.roles.catalog.items.inventory import Inventory, Item
+from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.catalog.items.item import Item
 
 MAX_BALANCES: Final = 4 * MAX_USES
 """The maximum number of balances per item. If a ticket has more, its balances for halls that it no

@@ -7,7 +7,8 @@ from emporium.core.contracts.messages.reports import FiguresReport, ItemFigures,
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.ledger.json_text import dump
 from emporium.roles.catalog.items.capacity import taken_by
-from emporium.roles.catalog.items.inventory import Inventory, Item, details_of, text_hash
+from emporium.roles.catalog.items.inventory import Inventory, details_of, text_hash
+from emporium.roles.catalog.items.item import Item
 
 
 def revision_of(item: Item) -> str:

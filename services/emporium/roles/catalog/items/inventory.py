@@ -34,8 +34,7 @@ from emporium.core.ledger.json_text import dump
 from emporium.core.ledger.totals_digest import add_totals
 from emporium.core.replication.feature_levels import unsupported
 from emporium.roles.catalog.items.current_sales import CurrentSalesIndex
-from emporium.roles.catalog.items.item import Item as Item  # noqa: PLC0414 - released here
-from emporium.roles.catalog.items.item import stored_attributes
+from emporium.roles.catalog.items.item import Item, stored_attributes
 from emporium.roles.catalog.items.search import SearchIndex
 
 LIST_BYTES = 64 * 1024

@@ -38,7 +38,8 @@ from emporium.core.replication.state_machine import Outcome
 from emporium.roles.catalog.items.cache_keys import cache_keys, list_keys
 from emporium.roles.catalog.items.capacity import Capacity
 from emporium.roles.catalog.items.figures import revision_of
-from emporium.roles.catalog.items.inventory import Inventory, Item, details_of
+from emporium.roles.catalog.items.inventory import Inventory, details_of
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.items.supply import apply_edit, moving_rooms, supply_rejection
 
 ROW_CHARACTERS: Final = 32 * 1024

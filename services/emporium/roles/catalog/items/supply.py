@@ -14,7 +14,8 @@ from emporium.core.contracts.messages.shop_requests import (
     _ExplainedRejection,
 )
 from emporium.core.contracts.rules.extended import attributes_of, editing
-from emporium.roles.catalog.items.inventory import Inventory, Item
+from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.catalog.items.item import Item
 
 
 def supply_rejection(

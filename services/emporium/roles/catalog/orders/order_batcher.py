@@ -12,14 +12,11 @@ from collections.abc import Callable, Generator, Sequence
 from itertools import chain
 from typing import Any, Final
 
-from emporium.core.contracts.messages.catalog_requests import Take
 from emporium.core.contracts.messages.failures import Malformed, Unavailable
-from emporium.core.contracts.messages.shop_requests import OrderBatch, OrderCommand
+from emporium.core.contracts.messages.shop_requests import OrderBatch
 from emporium.core.node.node import Context
 from emporium.core.node.pending_requests import (
     Background,
-    CorrelationId,
-    JoinWaiters,
     Need,
     PendingRequests,
 )
@@ -69,22 +66,6 @@ class OrderBatcher:
         self.open += 1
         self._awaited[order] = None
         self._deadline = min(self._deadline, order.deadline)
-
-    def commit(
-        self, command: Take | OrderCommand, lines: int, items: Sequence[str]
-    ) -> Generator[Need, Any, fx.Answer]:
-        """Queue a command as `add` does, and wait for its result. Kept for programs written against
-        earlier releases."""
-        waiters: list[CorrelationId] = []
-
-        def resume(context: Context, answer: fx.Answer, result: object) -> None:
-            for waiter in waiters:  # empty after the caller's deadline
-                own = fx.Answer(waiter, answer.status, answer.index, result)
-                self._pending.resume(context, waiter, own)
-
-        self.add(QueuedOrder(command, lines, items, math.inf, resume))
-        answer: fx.Answer | None = yield JoinWaiters(waiters)
-        return answer or fx.Answer(None, fx.UNKNOWN)
 
     def tick(self, context: Context) -> None:
         """Propose the batches that are due. A replica that does not lead rejects them instead."""

@@ -75,11 +75,11 @@ class Ordering:
     """Places, confirms, cancels and expires orders."""
 
     def __init__(
-        self, inventory: Inventory, ledger: Ledger, holds: Holds, capacity: Capacity | None = None
+        self, inventory: Inventory, ledger: Ledger, holds: Holds, capacity: Capacity
     ) -> None:
         self.book = OrderBook(ledger)
         self._inventory, self._ledger, self._holds = inventory, ledger, holds
-        self._capacity = capacity or Capacity(inventory)
+        self._capacity = capacity
         self.rule = SaleRule(inventory, self.book, holds, self._capacity)
 
     def rejection(
@@ -175,11 +175,6 @@ class Ordering:
             return placed
         matches = hmac.compare_digest(request.order_key.encode(), placed.request_id.encode())
         return placed if matches and (not request.carts_only or is_cart(order_of(placed))) else None
-
-    def line_count(self, number: int) -> int:
-        """The number of lines of an order, or 1 for an unknown order. Kept for programs written
-        against earlier releases."""
-        return len(self.items_of(number)) or 1
 
     def items_of(self, number: int) -> tuple[str, ...]:
         """The items whose stock an order has moved; none if there is no such order."""

@@ -35,7 +35,8 @@ from emporium.core.contracts.rules.used_items import Use, uses_of
 from emporium.core.ledger.order_book import OrderBook
 from emporium.core.ledger.records import order_change_of
 from emporium.roles.catalog.items.capacity import Capacity
-from emporium.roles.catalog.items.inventory import Inventory, Item
+from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.orders.holds import Holds
 
 

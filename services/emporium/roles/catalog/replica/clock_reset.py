@@ -31,7 +31,7 @@ from emporium.core.node.pending_requests import (
 )
 from emporium.core.replication import wire
 from emporium.core.replication.effects import DONE, READY, Answer
-from emporium.roles.catalog.items.inventory import Item
+from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.state_machine import CatalogState
 
 MAX_NAMED: Final = 20

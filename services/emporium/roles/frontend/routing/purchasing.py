@@ -70,11 +70,6 @@ class Writer:
         outcome, timings = await self.order_async(purchase, in_turn=in_turn)
         return cast("PurchaseOutcome", outcome), timings
 
-    async def place_async(self, cart: PlaceOrder) -> tuple[CartOutcome, dict[str, float]]:
-        """Like `purchase`, for a cart. Also raises FeatureNotEnabled."""
-        outcome, timings = await self.order_async(cart)
-        return cast("CartOutcome", outcome), timings
-
     async def order_async(
         self, order: Purchase | PlaceOrder, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome | CartOutcome, dict[str, float]]:
@@ -110,8 +105,6 @@ class Writer:
                 role, payload, request_id, left_ms, in_turn=in_turn
             )
 
-    purchase = blocking(purchase_async)
-    place = blocking(place_async)
     submit = blocking(submit_async)
 
     async def _send_with_retries(

@@ -210,7 +210,6 @@ class Reader:
 
     item = blocking(item_async)
     topic = blocking(topic_async)
-    ask = blocking(ask_async)
     orders_since = blocking(orders_since_async)
 
     async def _ask(self, role: str, query: object, level: str, timeout_ms: float) -> object:

@@ -12,7 +12,7 @@ from emporium.core.ops.errors import Overloaded
 def feed(most: int = 2, facts: int = 3) -> Feed:
     """With so many facts, and the state after them."""
     made = Feed(most, ManualClock())
-    made.publish([(number, b"f%d " % number) for number in range(1, facts + 1)], b"s1")
+    made.publish([(number, b"f%d " % number) for number in range(1, facts + 1)], lambda: b"s1")
     return made
 
 
@@ -22,9 +22,9 @@ def test_who_comes_gets_the_state_and_later_what_is_new() -> None:
     viewer = made.enter(None)
     assert viewer.new_events() == b"s1"
     assert viewer.new_events() == b""
-    made.publish([(4, b"f4 ")], b"s2")
+    made.publish([(4, b"f4 ")], lambda: b"s2")
     assert viewer.new_events() == b"f4 s2"
-    made.publish([], b"s3")
+    made.publish([], lambda: b"s3")
     assert viewer.new_events() == b"s3"
 
 
@@ -33,8 +33,8 @@ def test_who_is_slow_misses_states_and_no_fact() -> None:
     made = feed()
     viewer = made.enter(None)
     viewer.new_events()
-    made.publish([(4, b"f4 ")], b"s2")
-    made.publish([(5, b"f5 ")], b"s3")
+    made.publish([(4, b"f4 ")], lambda: b"s2")
+    made.publish([(5, b"f5 ")], lambda: b"s3")
     assert viewer.new_events() == b"f4 f5 s3"
 
 
@@ -46,7 +46,7 @@ def test_who_comes_back_gets_what_it_missed(after: int, told: bytes) -> None:
     made = feed()
     viewer = made.enter(after)
     assert viewer.new_events() == told
-    made.publish([(4, b"f4 ")], b"s2")
+    made.publish([(4, b"f4 ")], lambda: b"s2")
     assert viewer.new_events() == b"f4 s2"
 
 
@@ -57,18 +57,14 @@ def test_old_facts_are_forgotten() -> None:
 
 
 def test_places_are_few_and_free_again() -> None:
-    """However often somebody leaves; a request that goes on in the worker keeps its place."""
+    """However often somebody leaves."""
     made = feed(most=1)
     viewer = made.enter(None)
     with pytest.raises(Overloaded):
         made.enter(None)
-    viewer.follow()
-    viewer.answer_closed()
     assert made.viewers == 1
     viewer.leave()
     viewer.leave()
-    assert made.viewers == 0
-    made.enter(None).answer_closed()
     assert made.viewers == 0
 
 

@@ -11,9 +11,9 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from opentelemetry.trace import StatusCode
 from werkzeug.test import EnvironBuilder, run_wsgi_app
 
-from emporium.core.http.web.logged_keys import loggable
 from emporium.core.http.web.request_spans import ROUTE, RequestSpans
 from emporium.core.ops.errors import OutcomeUnknown
+from emporium.core.ops.telemetry.key_digests import key_digest
 from emporium.core.ops.telemetry.tracing import Tracer
 
 KEY = "the-key.of:an_order"
@@ -80,7 +80,7 @@ def test_a_server_error_is_marked() -> None:
 def test_a_path_has_only_the_digest_of_a_key(path: str, route: str) -> None:
     """Also where the caller has put the key in the wrong place."""
     attributes = span_of("GET", path.format(KEY), "200 OK", route).attributes or {}
-    assert attributes["url.path"] == path.format(loggable({}, KEY, 0))
+    assert attributes["url.path"] == path.format(key_digest(KEY))
 
 
 def test_an_error_has_only_the_digest_of_a_key() -> None:
@@ -88,7 +88,7 @@ def test_an_error_has_only_the_digest_of_a_key() -> None:
     with pytest.raises(OutcomeUnknown), Tracer(TracerProvider()).span("x", "client", "") as span:
         raise OutcomeUnknown(KEY)
     assert KEY not in span.to_json()
-    assert loggable({}, KEY, 0) in span.to_json()
+    assert key_digest(KEY) in span.to_json()
 
 
 def test_an_error_in_a_trace_fails_no_request(monkeypatch: pytest.MonkeyPatch) -> None:

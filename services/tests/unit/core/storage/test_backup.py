@@ -20,7 +20,6 @@ from emporium.core.storage.backup import (
     read_journal,
     read_lines,
     read_rows,
-    verify_journal,
 )
 from emporium.core.storage.data_folder import DataFolder
 from emporium.core.storage.high_water_mark import Slot
@@ -112,7 +111,7 @@ def test_a_file_that_is_no_text_is_no_backup(tmp_path: Path) -> None:
 
 def test_whole_journal_is_reported_as_such(folder: Path) -> None:
     """The report names what is in it."""
-    report = verify_journal(folder)
+    report = read_journal(folder)[0]
     assert report.whole
     assert (report.counter, report.high_water_mark) == (3, 3)
     assert (report.snapshot_index, report.first_index, report.last_index) == (6, 4, 8)
@@ -121,13 +120,13 @@ def test_whole_journal_is_reported_as_such(folder: Path) -> None:
     assert report.last_chain == durable.entries[-1].chain
     assert durable.bootstrap is not None
     assert (report.incarnation, report.group) == (durable.incarnation, durable.bootstrap.chain)
-    assert verify_journal(folder / JOURNAL) == verify_journal(folder)
+    assert read_journal(folder / JOURNAL)[0] == read_journal(folder)[0]
 
 
 def test_check_changes_nothing(folder: Path) -> None:
     """The journal and the high-water mark are the same bytes afterwards."""
     before = [(folder / name).read_bytes() for name in (JOURNAL, HIGH_WATER_MARK)]
-    assert verify_journal(folder).whole
+    assert read_journal(folder)[0].whole
     assert [(folder / name).read_bytes() for name in (JOURNAL, HIGH_WATER_MARK)] == before
 
 
@@ -175,13 +174,13 @@ def test_report_and_contents_are_of_one_moment(tmp_path: Path) -> None:
 
 def test_journal_behind_its_mark_is_reported(folder: Path) -> None:
     """The check judges as a start would."""
-    incarnation = verify_journal(folder).incarnation
+    incarnation = read_journal(folder)[0].incarnation
     (folder / HIGH_WATER_MARK).write_bytes(Slot(incarnation, 99, 1, 0).encode())
-    assert "99" in verify_journal(folder).problems[0]
+    assert "99" in read_journal(folder)[0].problems[0]
 
 
 def test_poison_and_absence_are_reported(folder: Path, tmp_path: Path) -> None:
     """A note and a missing journal are problems."""
     (folder / POISONED).write_text("planted")
-    assert "poisoned" in verify_journal(folder).problems[0]
-    assert str(tmp_path / "none") in verify_journal(tmp_path / "none").problems[0]
+    assert "poisoned" in read_journal(folder)[0].problems[0]
+    assert str(tmp_path / "none") in read_journal(tmp_path / "none")[0].problems[0]

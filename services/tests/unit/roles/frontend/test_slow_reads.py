@@ -8,6 +8,7 @@ from emporium.core.contracts.messages.shop_requests import SearchItems
 from emporium.core.http.overload.one_at_a_time import OneAtATime
 from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.ops import errors
+from emporium.core.ops.coroutines import run_blocking
 from emporium.roles.frontend.routing.copies import NoCopies
 from emporium.roles.frontend.routing.reading import Reader
 from tests.support.in_memory.frontend import make_frontend
@@ -29,7 +30,7 @@ def asked_replicas(query, answer, error):
     shop.cluster.call_async, shop.cluster.now_ms = call, shop.clock.now_ms
     reader = Reader(shop.cluster, NoCopies(), RequestPermits(1).line(), 5_000, 1_000)
     with pytest.raises(error):
-        reader.ask("catalog", query, "local")
+        run_blocking(reader.ask_async("catalog", query, "local"))
     return asked
 
 

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from emporium.core.contracts.messages.audit_requests import StateSummary
 from emporium.core.contracts.messages.order_requests import OrderPage, Purchase
+from emporium.core.ops.coroutines import run_blocking
 from emporium.core.ops.errors import NotServing
 from emporium.roles.frontend.monitor.audit import FRESH_MS
 from emporium.roles.frontend.monitor.checks import LATE_MS
@@ -24,7 +25,7 @@ def sold(orders: int) -> Frontend:
     shop.store.items["1"] = replace(shop.store.items["1"], stock=1_000)
     for number in range(orders):
         purchase = Purchase("1", 1, "buy", f"customer-{number:08}", forwarded=False)
-        shop.writer.purchase(purchase)
+        run_blocking(shop.writer.order_async(purchase))
     shop.checks.check()
     return shop
 

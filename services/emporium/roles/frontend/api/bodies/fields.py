@@ -80,7 +80,6 @@ Customer = Annotated[
 Price = Annotated[int, Meta(ge=0, le=PRICE_LIMIT)]
 Stock = Annotated[int, Meta(ge=0, le=MOST_STOCK)]
 Quantity = Annotated[int, Meta(ge=1, le=QUANTITY_LIMIT)]
-CustomerLimit = Annotated[int, Meta(ge=1, le=MOST_STOCK)]
 Key = Annotated[str, string(REQUEST_ID_PATTERN, web.ID_RULE)]
 ProcessName = Annotated[
     str,

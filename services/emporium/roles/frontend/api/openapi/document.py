@@ -7,7 +7,6 @@ the app's routes, and `tests/support/contract.py` validates the responses in the
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Sequence
 from http import HTTPStatus
 from itertools import combinations
@@ -41,9 +40,6 @@ from emporium.roles.frontend.api.openapi.blocks import (
 from emporium.roles.frontend.api.routes import items, order_lists
 
 _CONTROLS: Final = ("/v1/cluster/faults", "/v1/cluster/load", "/v1/scenarios")
-_FORMER_PARAMETER: Final = re.compile(r"(?<=#/components/parameters/)Item(?![\w.-])")
-"""An edition may refer to `ItemInPath` by its name in 0.6.0. The document cannot keep that name,
-because oapi-codegen rejects a parameter that has the name of a schema."""
 _OPEN_TEXT: Final = (
     "After a lost response or `definite: false`, retry with the same key until a response names"
     " the key in `request_id`: an order (200, 201), a rejection (404, 409, 422), or the state"
@@ -69,7 +65,7 @@ def document(edition: Edition) -> Document:
     """Return the OpenAPI document of a frontend with this edition. The responses and headers that
     all routes share are added to the edition's operations."""
     found = _own_document(edition)
-    part: Document = yaml.safe_load(_FORMER_PARAMETER.sub("ItemInPath", edition.openapi()))
+    part: Document = yaml.safe_load(edition.openapi())
     for kind, components in part.get("components", {}).items():
         found["components"][kind] |= components
     shared = part.get("components", {}).get("responses", {})

@@ -44,7 +44,7 @@ class Live:
         changed = stopped != self._stopped or seen != self._seen
         if due or changed or any((news.changes, news.gaps, news.steps, news.seconds)):
             self._published_at, self._stopped, self._seen = now, stopped, seen
-            self.feed.publish_lazily(self._facts(news), self._state)
+            self.feed.publish(self._facts(news), self._state)
 
     def _state(self) -> bytes:
         return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))

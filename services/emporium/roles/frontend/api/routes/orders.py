@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any, Literal
 
 from flask import Blueprint
-from msgspec import UNSET, to_builtins
+from msgspec import UNSET
 
 from emporium.core.contracts.messages.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED
@@ -51,7 +51,6 @@ from emporium.core.http.web.loop_routes import async_route, queued_route
 from emporium.core.http.web.replies import Reply, encoded_reply, json_reply
 from emporium.core.http.web.web import KEY_HEADER
 from emporium.core.ops import errors
-from emporium.core.ops.coroutines import run_blocking
 from emporium.core.ops.random_ids import new_request_id
 from emporium.roles.frontend.api.bodies import fields, rejections, responses, write_requests
 from emporium.roles.frontend.api.bodies.fields import Cancellation
@@ -64,7 +63,6 @@ from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing import feature_level
 from emporium.roles.frontend.routing.order_reader import OrderReader
 from emporium.roles.frontend.routing.permits import single_permit
-from emporium.roles.frontend.routing.purchasing import PurchaseOutcome
 from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
 
 ORDER = "order"
@@ -72,21 +70,6 @@ ROUTE = "/v1/orders"
 _CONFIRM, _CANCEL = f"{ROUTE}/<number>/confirm", f"{ROUTE}/<number>/cancel"
 FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
 _TRANSFER_CHECK_MS = 500.0  # short, because `_customer_changed` delays a successful response
-PLACED = ("201 CREATED", "200 OK")  # for a new order, and for a retry
-
-
-def shown(sale: Sale) -> dict[str, object]:
-    """The `/v1` representation of an order, with unit prices in cents."""
-    document: dict[str, object] = to_builtins(order_of(sale))
-    return document
-
-
-def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
-    """Return `outcome` if the purchase succeeded. Otherwise raises the error for its rejection,
-    such as NotFound, OutOfStock or Conflict."""
-    if isinstance(outcome, OrderRecorded):
-        return outcome
-    raise _error_of(outcome, purchase)
 
 
 def _error_of(
@@ -215,16 +198,6 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
             wanted, found.state, found.number or UNSET, found.reason or UNSET
         )
         return json_reply(state, 200, NO_STORE)
-
-
-def place(
-    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
-) -> tuple[dict[str, object], bool, dict[str, str]]:
-    """Place an order from a request thread. Returns the order's `/v1` representation, whether it
-    already existed, and the response headers. Raises the errors of `Writer.purchase` and
-    `recorded`."""
-    order, repeated, headers = run_blocking(_send_order(dependencies, purchase, started))
-    return shown(order), repeated, headers
 
 
 async def _send_order(

@@ -19,7 +19,7 @@ from emporium.core.replication import wire
 from emporium.core.replication.core import Core
 from emporium.core.replication.feature_levels.level_change import LevelChange
 from emporium.core.replication.settings import CoreSettings
-from emporium.core.storage.backup import Backup, decode_backup, encode_backup, verify_journal
+from emporium.core.storage.backup import Backup, decode_backup, encode_backup, read_journal
 from emporium.core.storage.journal import Journal
 from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.editions import find_edition
@@ -115,7 +115,7 @@ def test_a_new_journal_is_written_in_the_format_version_of_the_initial_feature_l
     core = Core(settings, CatalogState(), journal.open(), 0.0, LeaseManager)
     journal.write(core.step([], 1.0, 1).persist)
     journal.close()
-    assert verify_journal(tmp_path).format_version == version
+    assert read_journal(tmp_path)[0].format_version == version
     durable = journal.open()
     core = Core(settings, CatalogState(journal.table), durable, 0.0, LeaseManager)
     assert core.replica.fence == level

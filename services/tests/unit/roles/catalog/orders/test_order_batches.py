@@ -347,9 +347,3 @@ def test_cancelling_a_hold_or_confirming_it_at_expiry_invalidates_no_cache_key_b
     attempt = replace(attempt, request=replace(attempt.request, state=state))
     leader.receive(attempt, role="order", replica=1)
     assert leader.context.early_keys[-1] == ()
-
-
-def test_the_line_count_of_an_order_includes_its_shared_capacity_items() -> None:
-    """An unknown order counts as one line."""
-    ordering = leader_with_hold()[0].state.ordering
-    assert (ordering.line_count(1), ordering.line_count(2)) == (2, 1)

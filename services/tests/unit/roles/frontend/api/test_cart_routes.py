@@ -10,6 +10,7 @@ from emporium.core.contracts.messages.catalog_requests import AskLedgerLength, I
 from emporium.core.contracts.messages.failures import LevelTooLow, Unavailable
 from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.http.web.access import Scope
+from emporium.core.ops.coroutines import run_blocking
 from emporium.roles.frontend.api.routes.order_access import Viewer
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
 from emporium.roles.frontend.routing import order_reader
@@ -99,9 +100,9 @@ def test_sales_metrics_count_a_rejected_cart_but_only_a_successful_one_is_tracke
     frontend, count, acknowledged = cart_frontend(), Mock(), []
     gate, meter = RequestPermits(1).line(), SalesMeter(count=count)
     writer = Writer(frontend.cluster, gate, 30_000, meter, acknowledged.append)
-    writer.place(shop.PlaceOrder(CART_KEY, ()))
+    run_blocking(writer.order_async(shop.PlaceOrder(CART_KEY, ())))
     frontend.store.responses[shop.PlaceOrder] = shop.Rejection("not_on_sale")
-    writer.place(shop.PlaceOrder(CART_KEY, ()))
+    run_blocking(writer.order_async(shop.PlaceOrder(CART_KEY, ())))
     assert [call.args[0] for call in count.call_args_list] == ["recorded", "refused"]
     assert acknowledged == [CART]
 
@@ -223,5 +224,5 @@ def test_an_order_succeeds_and_is_not_counted_as_waiting_when_monitoring_callbac
     """An order that kept waiting would count as write downtime."""
     meter = SalesMeter(count=(broken := Mock(side_effect=KeyError)))
     writer = Writer(cart_frontend().cluster, RequestPermits(1).line(), 30_000, meter, broken)
-    assert writer.place(shop.PlaceOrder(CART_KEY, ()))[0].order == CART
+    assert run_blocking(writer.order_async(shop.PlaceOrder(CART_KEY, ())))[0].order == CART
     assert not meter.waiting_since()

@@ -1,14 +1,12 @@
-"""`/v1/cluster/events`: what a request's thread answers, and what is left for the worker."""
+"""`/v1/cluster/events`: the first events of a stream, and those that follow."""
 
 from __future__ import annotations
 
 from typing import Any
 from unittest.mock import Mock
 
-import pytest
-
 from emporium.core.contracts.messages.frontend_reports import FrontendReport
-from emporium.core.http.web.feeds import Feed, Follows
+from emporium.core.http.web.feeds import Feed
 from emporium.core.ops.clock import SYSTEM
 from emporium.roles.frontend.monitor.peers import Peers
 from tests.support.in_memory.frontend import Frontend
@@ -16,7 +14,7 @@ from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
 
 
 def told(answer: Any) -> str:
-    """What the request's thread has to say, piece by piece."""
+    """The first events of a stream."""
     return str(next(answer.response).decode())
 
 
@@ -42,26 +40,21 @@ def test_a_new_stream_sends_the_cluster_status_at_once_and_then_live_changes(
 ) -> None:
     with shop.client.get("/v1/cluster/events") as answer:
         assert told(answer).startswith("retry: 1000\n\nevent: cluster\ndata: {")
-        with pytest.raises(Follows) as follows:
-            told(answer)
-        viewer = follows.value.viewer
-        shop.connections.heartbeat("catalog", 1, epoch=2, leading=True)
-        shop.live.gather()
-        events = viewer.new_events().decode()
+    viewer = shop.live.feed.enter(None)
+    shop.connections.heartbeat("catalog", 1, epoch=2, leading=True)
+    shop.live.gather()
+    events = viewer.new_events().decode()
     assert '"what":"leader","role":"catalog","id":1,"epoch":2,"detail":null' in events
     assert "event: cluster\ndata: {" in events
-    assert shop.live.feed.viewers == 1  # the end of the request isn't the end of the answer
-    viewer.leave()
-    assert shop.live.feed.viewers == 0
 
 
 def test_the_stream_builds_the_cluster_status_once_per_update_and_only_if_it_has_clients() -> None:
     feed, make = Feed(2), Mock(return_value=b"state")
-    feed.publish_lazily([], make)
+    feed.publish([], make)
     assert make.call_count == 0
     assert [feed.enter(None).new_events() for _ in range(2)] == [b"state"] * 2
     assert make.call_count == 1
-    feed.publish_lazily([], make)
+    feed.publish([], make)
     assert make.call_count == 2
 
 

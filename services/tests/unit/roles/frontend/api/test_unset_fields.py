@@ -143,16 +143,3 @@ def test_the_openapi_document_has_no_name_clashes_and_marks_edit_fields_omitempt
     for schema in map(parts["schemas"].get, ("ItemChange", "BatchedItemChange")):
         omitted = {name for name, each in schema["properties"].items() if each.get("x-omitempty")}
         assert omitted == schema["properties"].keys() - {"item"}
-
-
-def test_a_ref_to_the_old_name_of_the_item_parameter_still_resolves_in_the_openapi_document(
-    monkeypatch,
-):
-    """The document of 0.6.0 named the parameter `Item`."""
-    text = """paths: {"/x/{item}": {get: {responses: {},
-      parameters: [{$ref: "#/components/parameters/Item"}]}}}"""
-    edition = find_edition("shop")
-    monkeypatch.setattr(type(edition), "openapi", lambda _: text)
-    found = document(edition)
-    [parameter] = found["paths"]["/x/{item}"]["get"]["parameters"]
-    assert found["components"]["parameters"][parameter["$ref"].split("/")[-1]]["name"] == "item"
