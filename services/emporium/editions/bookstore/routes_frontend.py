@@ -102,6 +102,7 @@ def _add_buy(routes: Blueprint, dependencies: FrontendDependencies) -> None:
         if isinstance(outcome, PurchaseConflict):
             raise errors.Conflict
         bought = isinstance(outcome, OrderRecorded)
+        headers[web.KEY_HEADER] = wanted.request_id
         return json_reply({"result": common.SUCCESS if bought else common.FAILED}, 200, headers)
 
 

@@ -79,7 +79,7 @@ def _add_purchases(routes: Blueprint, dependencies: FrontendDependencies, forms:
         started = arrival_ms(dependencies.clock)
         purchase = requests.purchase_of(forms, dependencies.limits, number_or_name)
         outcome, headers = await purchasing.submit(dependencies, purchase, started)
-        return replies.purchased(forms, purchase, outcome, headers)
+        return replies.purchased(forms, purchase, outcome, headers | requests.key_header(purchase))
 
 
 def _add_orders(routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect) -> None:

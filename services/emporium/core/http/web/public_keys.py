@@ -7,22 +7,26 @@ order. The decision is therefore based on the returned order.
 
 from __future__ import annotations
 
-from emporium.core.contracts.messages.catalog_requests import Sale
-from emporium.core.contracts.messages.order_requests import OrderRecorded, PurchaseRefused
+from emporium.core.contracts.messages.order_requests import (
+    OrderRecorded,
+    PurchaseConflict,
+    PurchaseRefused,
+)
+from emporium.core.contracts.messages.shop_requests import OrderResult, Rejection
 from emporium.core.contracts.rules.plain_purchases import is_cart
 from emporium.core.http.web import audit, logged_keys
 from emporium.core.http.web.current import current_request
 from emporium.core.http.web.limits import Limits
 
 
-def note_outcome(limits: Limits, outcome: object, *, repeated: bool = False) -> None:
+def note_outcome(limits: Limits, outcome: object) -> None:
     """Note a purchase's outcome for the audit log. If the outcome is an order other than a cart,
     also mark the request's idempotency key as public."""
-    if isinstance(outcome, OrderRecorded):
-        repeated, outcome = outcome.repeated, outcome.sale
-    if not isinstance(outcome, Sale):
-        audit.note("rejected" if isinstance(outcome, PurchaseRefused) else "unknown")
+    if not isinstance(outcome, (OrderRecorded, OrderResult)):
+        rejected = isinstance(outcome, (PurchaseRefused, PurchaseConflict, Rejection))
+        audit.note("rejected" if rejected else "unknown")
         return
-    audit.note("unchanged" if repeated else "ok", order=outcome.number)
-    if not is_cart(outcome):
+    order = outcome.sale if isinstance(outcome, OrderRecorded) else outcome.order
+    audit.note("unchanged" if outcome.repeated else "ok", order=order.number)
+    if not is_cart(order):
         logged_keys.mark_public(current_request().environ, limits)

@@ -62,18 +62,11 @@ class Writer:
         self._timeout_ms = timeout_ms
         self._meter, self._on_order = meter, best_effort(on_order)
 
-    async def purchase_async(
-        self, purchase: Purchase, *, in_turn: bool = False
-    ) -> tuple[PurchaseOutcome, dict[str, float]]:
-        """Submit a plain purchase, and return its outcome and the ms spent in each service. Raises
-        OutcomeUnknown, Overloaded, NotServing, BadRequest."""
-        outcome, timings = await self.order_async(purchase, in_turn=in_turn)
-        return cast("PurchaseOutcome", outcome), timings
-
     async def order_async(
         self, order: Purchase | PlaceOrder, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome | CartOutcome, dict[str, float]]:
-        """Submit a plain purchase or a cart, and record its outcome in the sales statistics."""
+        """Submit a plain purchase or a cart, and record its outcome in the sales statistics. Returns
+        the outcome and the ms spent in each service. Raises the errors of `submit_async`."""
         with self._meter.purchase() as timer:
             answer, timings = await self.submit_async(
                 "order", order, order.request_id, in_turn=in_turn
@@ -98,7 +91,7 @@ class Writer:
         self, role: str, payload: object, request_id: str, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         """Send a write to a group, with retries. Returns the response and the ms spent in each
-        service. Raises the same errors as `purchase`."""
+        service. Raises OutcomeUnknown, Overloaded, NotServing, BadRequest, FeatureNotEnabled."""
         async with self._gate as waited_ms:
             left_ms = self._timeout_ms - waited_ms
             return await self._send_with_retries(

@@ -41,7 +41,6 @@ from emporium.core.http.web import (
     access,
     audit,
     documents,
-    public_keys,
     request_ids,
     validation,
     web,
@@ -58,7 +57,7 @@ from emporium.roles.frontend.api.bodies.representations import order_of
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE, write_headers
 from emporium.roles.frontend.api.routes.order_access import Viewer, has_customer_data
 from emporium.roles.frontend.api.routes.order_lists import FILTERS, OrderLister
-from emporium.roles.frontend.api.routes.purchasing import purchase_queue
+from emporium.roles.frontend.api.routes.purchasing import purchase_queue, submit
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing import feature_level
 from emporium.roles.frontend.routing.order_reader import OrderReader
@@ -125,13 +124,23 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             audit.begin_write(limits, cancels=True)
         del body  # free it early, because thousands of requests may be waiting below
         web.allow_purchase(limits, purchase.request_id)
-        await next_pass()
-        order, repeated, headers = await _send_order(dependencies, purchase, started)
-        public_keys.note_outcome(limits, order, repeated=repeated)
-        if replaces and not repeated and isinstance(purchase, PlaceOrder):
+        order: Sale
+        async with single_permit():
+            outcome, headers = await submit(dependencies, purchase, started)
+            match outcome:
+                case OrderRecorded() if not outcome.repeated:
+                    order = as_order(outcome.sale)
+                case OrderRecorded():  # a retry, so the order's state may have changed
+                    order = await orders.current(outcome.sale)
+                case OrderResult():
+                    order = outcome.order
+                case _:
+                    raise _error_of(outcome, purchase)
+        headers["Location"] = f"{ROUTE}/{order.number}"
+        if replaces and not outcome.repeated and isinstance(purchase, PlaceOrder):
             audit.note("ok", customer_changed=await _customer_changed(orders.reader, purchase))
         encoded = documents.encode_struct(order_of(order))
-        return encoded_reply(encoded, headers, 200 if repeated else 201)
+        return encoded_reply(encoded, headers, 200 if outcome.repeated else 201)
 
     @routes.post(_CONFIRM)
     @queued_route(changes)
@@ -198,28 +207,6 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
             wanted, found.state, found.number or UNSET, found.reason or UNSET
         )
         return json_reply(state, 200, NO_STORE)
-
-
-async def _send_order(
-    dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
-) -> tuple[Sale, bool, dict[str, str]]:
-    order: Sale
-    async with single_permit():
-        outcome, timings = await dependencies.writer.order_async(purchase)
-        await next_pass()
-        match outcome:
-            case OrderRecorded() if not outcome.repeated:
-                order, repeated = as_order(outcome.sale), False
-            case OrderRecorded():  # a retry, so the order's state may have changed
-                orders = OrderReader(dependencies.cluster, dependencies.reader)
-                order, repeated = await orders.current(outcome.sale), True
-            case OrderResult():
-                order, repeated = outcome.order, outcome.repeated
-            case _:
-                raise _error_of(outcome, purchase)
-    headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    headers["Location"] = f"{ROUTE}/{order.number}"
-    return order, repeated, headers
 
 
 async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:

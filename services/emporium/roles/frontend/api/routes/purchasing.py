@@ -5,13 +5,13 @@ from __future__ import annotations
 from functools import partial
 
 from emporium.core.contracts.messages.order_requests import Purchase
+from emporium.core.contracts.messages.shop_requests import PlaceOrder
 from emporium.core.http.overload.passes import next_pass
 from emporium.core.http.web import access, public_keys
 from emporium.core.http.web.loop_routes import Queue
-from emporium.core.http.web.web import KEY_HEADER
 from emporium.roles.frontend.api.bodies.response_headers import write_headers
 from emporium.roles.frontend.dependencies import FrontendDependencies
-from emporium.roles.frontend.routing.purchasing import PurchaseOutcome
+from emporium.roles.frontend.routing.purchasing import CartOutcome, PurchaseOutcome
 
 
 def purchase_queue(dependencies: FrontendDependencies) -> Queue | None:
@@ -23,14 +23,16 @@ def purchase_queue(dependencies: FrontendDependencies) -> Queue | None:
 
 
 async def submit(
-    dependencies: FrontendDependencies, purchase: Purchase, started: float, *, in_turn: bool = False
-) -> tuple[PurchaseOutcome, dict[str, str]]:
-    """Submit the purchase of an edition's route, and return its outcome and the response headers.
-    `started` is when the request arrived. Raises the errors of `Writer.purchase_async`."""
+    dependencies: FrontendDependencies,
+    purchase: Purchase | PlaceOrder,
+    started: float,
+    *,
+    in_turn: bool = False,
+) -> tuple[PurchaseOutcome | CartOutcome, dict[str, str]]:
+    """Submit a plain purchase or a cart, and return its outcome and the response headers. `started`
+    is when the request arrived. Raises the errors of `Writer.order_async`."""
     await next_pass()
-    outcome, timings = await dependencies.writer.purchase_async(purchase, in_turn=in_turn)
+    outcome, timings = await dependencies.writer.order_async(purchase, in_turn=in_turn)
     await next_pass()
     public_keys.note_outcome(dependencies.limits, outcome)
-    headers = write_headers(timings, dependencies.clock.now_ms() - started)
-    headers[KEY_HEADER] = purchase.request_id
-    return outcome, headers
+    return outcome, write_headers(timings, dependencies.clock.now_ms() - started)
