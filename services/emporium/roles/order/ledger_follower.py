@@ -51,8 +51,7 @@ RENEW_MS = 500.0  # how often to renew the subscription, well before the catalog
 class LedgerFollower:
     """The registration and ledger subscription of one leadership.
 
-    It calls `registered_now` when the catalog has registered this leader, and passes ledger rows to
-    `sales_observed`. If `with_text` is set, each row is passed as a (record, text) pair.
+    It passes ledger rows to `sales_observed`, each as a (record, text) pair.
     """
 
     def __init__(
@@ -61,14 +60,12 @@ class LedgerFollower:
         pending_requests: PendingRequests,
         watch: CatalogWatch,
         recorder: SaleRecorder,
-        registered_now: Callable[[Context], None],
         sales_observed: Callable[..., None],
     ) -> None:
         self._state = state
         self._pending = pending_requests
         self._watch = watch
         self._recorder = recorder
-        self._registered_now = registered_now
         self._sales_observed = sales_observed
         self._running = False
         self._begin(inf)
@@ -187,7 +184,6 @@ class LedgerFollower:
                 self.registered, self._unchecked = True, False
                 self._group = self._watch.group
                 self._matched(context)
-                self._registered_now(context)
             case OrdersBehind(length=length):
                 self._matched(context)
                 self._behind = length

@@ -105,8 +105,6 @@ class OrderService(Prefetching):
             self._pending,
             self.watch,
             self._recorder,
-            # No callback when the catalog accepts this leader: `Submissions.tick` polls for that.
-            lambda _context: None,
             self._rows_observed,
         )
         # The first and last log index that this replica missed while it was down; initially none.

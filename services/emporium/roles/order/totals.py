@@ -88,10 +88,6 @@ class Totals:
         """Each item with its units bought and sold back, sorted by id."""
         return sorted((each.item, each.bought, each.sold_back) for each in self._all)
 
-    def remember(self, row: int, chain: str) -> None:
-        """Store the current digest for ledger row `row`, which must follow the last stored row."""
-        self._recent.append((row, chain, self.digest))
-
     def at(self, rows: Sequence[int]) -> list[TotalsAt]:
         """The digests as of the given ledger rows. Rows outside the last `RECENT_ROWS` are
         omitted."""

@@ -68,11 +68,6 @@ class QueuedRequest(HeldPermit):
         self.since = self.until = 0.0  # the start and the deadline of its wait, in ms
         self._wake = wake
 
-    @property
-    def queued(self) -> bool:
-        """Whether the request is still waiting for a permit."""
-        return self.line is not None and not self.granted
-
     def wake(self) -> None:
         """Signal that the request has been granted a permit."""
         self._wake(self)

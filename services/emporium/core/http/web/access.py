@@ -59,17 +59,6 @@ _SCOPES: Final = {
 }
 
 
-def scope_of(limits: Limits, authorization: str | None) -> Scope:
-    """The highest scope that an `Authorization` header grants. Needs no request context."""
-    return _SCOPES[token_of(limits, authorization)]
-
-
-def token_of(limits: Limits, authorization: str | None) -> str:
-    """The role of the token in an `Authorization` header: "read", "sell", "manage" or "operator",
-    or empty if it has no valid token. Needs no request context."""
-    return "operator" if limits.faults else _holder_of(limits, authorization).role
-
-
 def _bearer(authorization: str | None) -> str:
     """Extract the bearer token from an `Authorization` header. Empty for another scheme, such as
     Basic credentials that a proxy passes on."""
@@ -107,7 +96,8 @@ def caller(limits: Limits, environ: WSGIEnvironment | None = None) -> Holder:
 
 
 def caller_token(limits: Limits, environ: WSGIEnvironment | None = None) -> str:
-    """The role of a request's token (see `token_of`). Defaults to the current request."""
+    """The role of a request's token: "read", "sell", "manage" or "operator", or empty if it has no
+    valid token. Defaults to the current request."""
     return "operator" if limits.faults else caller(limits, environ).role
 
 

@@ -37,7 +37,6 @@ from emporium.core.contracts.messages.shop_requests import (
     KeyedConfirmation,
     OrderResult,
     PlaceOrder,
-    Rejection,
     SettleOrder,
 )
 from emporium.core.contracts.rules import shop_limits
@@ -81,14 +80,6 @@ class Ordering:
         self._inventory, self._ledger, self._holds = inventory, ledger, holds
         self._capacity = capacity
         self.rule = SaleRule(inventory, self.book, holds, self._capacity)
-
-    def rejection(
-        self, cart: PlaceOrder, side: str = BUY, *, sells_within_stock: bool = False, stamp: int = 0
-    ) -> Rejection | None:
-        """Return the rejection that the order would get at `stamp`, which names its first offending
-        line, or None if the order would succeed."""
-        basket = self.rule.basket(cart, stamp)
-        return self.rule.rejection(cart, basket, side, sells_within_stock=sells_within_stock)
 
     def place(
         self,

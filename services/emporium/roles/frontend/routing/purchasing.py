@@ -65,8 +65,8 @@ class Writer:
     async def order_async(
         self, order: Purchase | PlaceOrder, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome | CartOutcome, dict[str, float]]:
-        """Submit a plain purchase or a cart, and record its outcome in the sales statistics. Returns
-        the outcome and the ms spent in each service. Raises the errors of `submit_async`."""
+        """Submit a plain purchase or a cart, and record its outcome in the sales statistics.
+        Returns the outcome and the ms spent in each service. Raises as `submit_async` does."""
         with self._meter.purchase() as timer:
             answer, timings = await self.submit_async(
                 "order", order, order.request_id, in_turn=in_turn

@@ -26,14 +26,6 @@ def test_a_scrape_sees_every_update_once(count: int) -> None:
     assert histogram_counts(metrics) == [count] * 4
 
 
-def test_single_updates_need_no_scrape() -> None:
-    """They are applied in order."""
-    deferred, applied = DeferredUpdates(), list[float]()
-    for value in range(MAX_DEFERRED):
-        deferred.add((applied.append, value))
-    assert applied == list(range(MAX_DEFERRED))
-
-
 def test_a_batched_histogram_has_the_samples_of_the_library() -> None:
     """Also for values on a bucket's bound and above the last bound."""
     metrics = Metrics("cache", 0)

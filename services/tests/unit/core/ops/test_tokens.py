@@ -70,9 +70,8 @@ def test_both_tokens_of_a_file_grant_its_scope(folder, rank):
     folder.make_secrets()
     limits = web.start_limits(settings_of(folder))
     headers = [f"Bearer {each}" for each in (NEW, old, NEW + old, "")]
-    assert [access.token_of(limits, each) for each in headers] == [rank, rank, "", ""]
-    scope = access.SELL if rank == "manage" else access.Scope[rank.upper()]
-    assert [access.scope_of(limits, each) for each in headers] == [scope, scope, 0, 0]
+    roles = [access.caller_token(limits, {"HTTP_AUTHORIZATION": each}) for each in headers]
+    assert roles == [rank, rank, "", ""]
     assert NEW not in repr(limits)
     assert old not in repr(limits)
 

@@ -52,22 +52,16 @@ class Feed:
         self.recorder = SaleRecorder(
             self.state, self.pending_requests, lambda *_: None, lambda *_: None
         )
-        self.registrations = 0
         self.follower = LedgerFollower(
             self.state,
             self.pending_requests,
             self.watch,
             self.recorder,
-            self._registered,
             self._observe,
         )
 
-    def _registered(self, _context: object) -> None:
-        self.registrations += 1
-
-    def _observe(self, context: Any, *sales: Sale) -> None:
-        for sale in sales:
-            self.recorder.sequencer.add(sale)
+    def _observe(self, context: Any, *rows: tuple[Sale, str]) -> None:
+        self.recorder.sequencer.extend(rows)
         self.recorder.flush(context)
 
     def begin(self) -> None:
@@ -261,7 +255,7 @@ def test_every_response_with_a_timestamp_updates_the_known_catalog_time(answer: 
 def test_the_order_leader_registers_with_the_catalog_once_until_told_to_register_again() -> None:
     """The service demands it when the catalog fences a request because of its group."""
     feed = registered()
-    assert feed.registrations == 1
+    assert feed.follower.registered
     assert feed.due(10_000) == []
     assert not feed.context.events
     feed.follower.register_again()

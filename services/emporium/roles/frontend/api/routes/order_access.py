@@ -23,15 +23,9 @@ class Viewer:
     all_keys_secret: bool
 
     @classmethod
-    def of(cls, limits: Limits, authorization: str | None, *keys: str) -> Viewer:
-        """Build the `Viewer` of a request from its `Authorization` header and the idempotency keys
-        that it presented. Empty keys are ignored."""
-        scope = access.scope_of(limits, authorization)
-        return cls(scope, tuple(filter(None, keys)), limits.keys_private)
-
-    @classmethod
     def current(cls, limits: Limits, *keys: str) -> Viewer:
-        """Like `of`, for the current request."""
+        """Build the `Viewer` of the current request from its token and the idempotency keys that it
+        presented. Empty keys are ignored."""
         return cls(access.caller_scope(limits), tuple(filter(None, keys)), limits.keys_private)
 
     def owns(self, sale: Sale) -> bool:

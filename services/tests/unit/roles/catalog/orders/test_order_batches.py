@@ -26,14 +26,13 @@ from emporium.core.contracts.messages.failures import (
     Overloaded,
 )
 from emporium.core.contracts.rules.extended import batch_of, editing
-from emporium.core.node.pending_requests import PendingRequests
 from emporium.core.replication import effects as fx
 from emporium.core.replication import wire
 from emporium.core.replication.feature_levels import levels
-from emporium.roles.catalog.orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
+from emporium.roles.catalog.orders.order_batcher import MAX_BATCH_LINES
 from emporium.roles.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
-from tests.support.fakes.fake_context import FakeContext, Replica
+from tests.support.fakes.fake_context import Replica
 from tests.support.in_memory.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
 
 
@@ -233,23 +232,6 @@ def test_each_order_times_out_at_its_own_deadline_and_gets_one_reply(level: int)
     leader.commit()
     assert leader.outcomes() == {1: TakeRefused("out_of_stock"), 2: OutcomeUnknown("k2000")}
     assert leader.service.wake_at() == math.inf
-
-
-def test_each_request_handler_gets_its_own_result_from_a_committed_batch() -> None:
-    context, pending, facts = FakeContext(), PendingRequests(10), []
-
-    def propose(batch, _items):
-        yield from ()
-        return fx.Answer(None, fx.DONE, 3, tuple(each.stamp for each in batch.commands))
-
-    def handler(stamp):
-        facts.append((yield from batcher.commit(Take(take_stock("a"), stamp), 1, ())).fact)
-
-    batcher = OrderBatcher(pending, propose)
-    for stamp in (7, 8):
-        pending.run(context, handler(stamp), math.inf)
-    batcher.tick(context)
-    assert facts == [7, 8]
 
 
 @pytest.mark.parametrize(

@@ -29,9 +29,14 @@ def look(store, item="b"):
     assert first == second
     (found,) = first["items"]
     units, stamp = found["available"], store.shop.catalog.context.clock
-    rejection = store.shop.state.ordering.rejection
-    assert rejection(cart((item, units + 1)), stamp=stamp)
-    assert not units or not rejection(cart((item, units)), stamp=stamp)
+    rule = store.shop.state.ordering.rule
+
+    def rejection(quantity):
+        order = cart((item, quantity))
+        return rule.rejection(order, rule.basket(order, stamp), "buy", sells_within_stock=False)
+
+    assert rejection(units + 1)
+    assert not units or not rejection(units)
     return units, found["reason"], found["may_return"]
 
 
