@@ -17,6 +17,8 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
+import msgspec
+
 from emporium.admin.public_ports import PublicPorts
 from emporium.client._paths import path_to
 from emporium.client._transports.tls import trusting
@@ -24,12 +26,9 @@ from emporium.client.addresses import direct_request
 from emporium.client.shops import shop_of
 from emporium.contracts.edition import SHOP
 from emporium.core.contracts.health.kinds import BLOCKS_ROLLOUT
-from emporium.core.contracts.health.processes import current_facts, process_of
-from emporium.core.contracts.health.store_health import FrontendHealth, HealthProblem
-from emporium.core.contracts.health.verdict import diagnose
+from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.ops.config import settings
 from emporium.core.ops.errors import SettingsError
-from emporium.core.ops.telemetry.scrape import read_status
 
 DEADLINE_S: Final = 120.0
 ANSWER_S: Final = 6.0
@@ -39,21 +38,14 @@ _ARCHIVE_KINDS: Final = ("archive", "archive_lag")
 Get = Callable[[str], Any]
 """A function that fetches a path from a frontend, and returns the decoded JSON. Raises OSError or
 ValueError."""
-IsOutside = Callable[[str, int], bool]
-"""Whether a replica, by role and id, reports that its id isn't in the voter set."""
 
 
-def never_outside(_role: str, _replica: int) -> bool:
-    """The default `IsOutside`, which assumes that every replica is in the voter set."""
-    return False
-
-
-def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
+def find_problems(get: Get) -> list[str]:
     """The reasons why a store isn't healthy; empty when it is."""
     problems: list[str] = []
     try:
         cluster = get("/v1/cluster")
-        problems = problems_in(cluster, outside)
+        problems = problems_in(cluster)
         items = get("/v1/items")["items"]
         if not items and cluster.get("edition") == SHOP:
             return problems
@@ -74,37 +66,15 @@ def item_route(edition: str) -> str:
     return "/lookup/" if edition == "bookstore" else shop_of(edition).items
 
 
-def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) -> list[str]:
+def problems_in(cluster: Mapping[str, Any]) -> list[str]:
     """The problems in a `/v1/cluster` response. The archive is checked separately."""
-    found = _blocking(cluster, outside)
+    found = _blocking(cluster)
     return [_describe(each) for each in found if each.kind not in _ARCHIVE_KINDS]
 
 
-def _blocking(
-    cluster: Mapping[str, Any], outside: IsOutside = never_outside
-) -> list[HealthProblem]:
-    """List the problems in a `/v1/cluster` response that block a rollout. They are diagnosed again
-    from each replica's status, because older frontends report few problems or none."""
-    leaders, health = cluster["leaders"], cluster.get("health", {})
-    leaderless = [f"the {role} group has no leader" for role in leaders if not leaders[role]]
-    obstacle = "; ".join(leaderless) or health.get("reason", "")
-    reported = tuple(
-        HealthProblem(
-            *(each["kind"], tuple(each.get("processes", ())), None, each["text"]),
-            *(each.get("severity", ""), each.get("remedy", "")),
-        )
-        for each in health.get("problems", ())
-        if each["kind"] != "replica_behind"  # recomputed below, because it depends on `outside`
-    )
-    seen = FrontendHealth(not obstacle, obstacle, reported, health.get("via", {}))
-    processes = []
-    for row in cluster["replicas"]:
-        leads = (leaders.get(row["role"]) or {}).get("id") == row["id"]
-        facts = current_facts({"leading": leads, **row}, seen)
-        if facts.get("voter") is False and outside(row["role"], row["id"]):
-            del facts["voter"]
-        processes.append(process_of(facts))
-    _, problems = diagnose(processes, reported, obstacle)
+def _blocking(cluster: Mapping[str, Any]) -> list[HealthProblem]:
+    """List the problems in a `/v1/cluster` response that block a rollout."""
+    problems = msgspec.convert(cluster["health"]["problems"], list[HealthProblem])
     return [each for each in problems if each.severity in BLOCKS_ROLLOUT]
 
 
@@ -112,10 +82,10 @@ def _describe(problem: HealthProblem) -> str:
     return f"{problem.text}. {problem.remedy}".rstrip()
 
 
-def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outside) -> list[str]:
+def wait_until_healthy(get: Get, seconds: float) -> list[str]:
     """Check until there is no problem or the time is over. Returns the remaining problems."""
     until = time.monotonic() + seconds
-    while (problems := find_problems(get, outside)) and time.monotonic() < until:
+    while (problems := find_problems(get)) and time.monotonic() < until:
         time.sleep(POLL_S)
     return problems
 
@@ -190,17 +160,6 @@ def _check(found: settings.CommonSettings, ports: PublicPorts, until: float) -> 
     if healthy and found.frontend:
         healthy = _check_archive(getter(ports.url(found.frontend[0]), found.operator_token), until)
     return 0 if healthy else 1
-
-
-def outside_in(found: settings.CommonSettings) -> IsOutside:
-    """Build an `IsOutside` function, which asks a replica at its health port whether it is outside
-    the voter set."""
-
-    def outside(role: str, replica: int) -> bool:
-        status = read_status(str(found.health(role)[replica]), ANSWER_S)
-        return bool(status and status.get("outside"))
-
-    return outside
 
 
 def getter(base: str, token: str = "") -> Get:

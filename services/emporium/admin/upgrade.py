@@ -25,9 +25,7 @@ from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S: Final = 1.0
 MAX_WAIT_S: Final = 86_400
-# How long to wait without progress. A replica of release 0.5.0 reports no progress while it
-# recounts its orders for the new feature level.
-_STALLED_S: Final = 120.0
+_STALLED_S: Final = 120.0  # how long to wait without progress
 _MAX_LEVEL: Final = 1_000  # the frontend may be newer than this program
 _FINALIZE: Final = "/v1/cluster/finalize"
 
@@ -136,7 +134,7 @@ def _is_from_older_release(response: HttpAnswer) -> bool:
     if responses.problem_of(response) == "upgrade-blocked":
         level = re.match(r"cannot enable feature level (\d+)", responses.detail_of(response))
         return level is not None and int(level[1]) < levels.NEWEST
-    return responses.problem_of(response) == "not-found" or "feature_level" in response.body
+    return "feature_level" in response.body
 
 
 def _needs_raising(status: Mapping[str, Any], level: int) -> bool:

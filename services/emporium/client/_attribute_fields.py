@@ -25,8 +25,7 @@ def with_fields(attributes: Iterable[Attribute], **options: Any) -> Callable[[ty
 
 
 def received(fields: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
-    """Pick the values of `attributes` from a response. A store of an earlier release omits the
-    attributes that it does not know."""
+    """Pick the values of `attributes` from a response, which may omit some of them."""
     return {each.name: fields[each.name] for each in attributes if each.name in fields}
 
 

@@ -370,8 +370,7 @@ class Operations(Call):
         while True:
             page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
             found += map(order_from, page["orders"])
-            # Earlier releases have no `next`; their list ends with an empty page.
-            following = page.get("next", found[-1].number if page["orders"] else None)
+            following = page["next"]
             if following is None:
                 return found
             if following <= after:
@@ -399,11 +398,6 @@ class Operations(Call):
         answer = answer or await self._answer_to(path_to("/v1/events", **query))
         if answer.status == HTTPStatus.GONE:
             raise CursorInvalidError(responses.detail_of(answer), status=answer.status)
-        if after == "end" and answer.body.get("field") == "after":
-            raise StoreError(
-                "/v1/events: this frontend is too old to start at the end of the feed; upgrade it",
-                status=answer.status,
-            )
         if answer.status != HTTPStatus.OK:
             raise StoreError(f"/v1/events: {responses.describe(answer)}", status=answer.status)
         return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])

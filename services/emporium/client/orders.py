@@ -68,17 +68,16 @@ class Order(Placed):
 
 
 def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
-    """Build an `Order` from its JSON object in a response. Earlier releases send one line's fields
-    instead of `lines`."""
-    lines = [line for line in fields.get("lines", [fields]) if not line.get("used")]
-    used = [line for line in fields.get("lines", ()) if line.get("used")]
+    """Build an `Order` from its JSON object in a response."""
+    lines = [line for line in fields["lines"] if not line.get("used")]
+    used = [line for line in fields["lines"] if line.get("used")]
     return Order(
         fields["number"],
         fields.get("request_id") or "",
         lines[0]["item"] if used and len(lines) == 1 else fields.get("item") or "",
         sum(line["quantity"] for line in lines),
         fields["side"],
-        fields.get("state", "unknown" if "lines" in fields else CONFIRMED),
+        fields.get("state", "unknown"),
         fields.get("customer") or "",
         tuple(Line(line["item"], line["quantity"], line["price"]) for line in lines),
         sum(line["quantity"] * line["price"] for line in lines),

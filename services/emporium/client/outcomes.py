@@ -110,7 +110,7 @@ def of_purchase(
     """The outcome of `POST /v1/orders` with `item` and `quantity`."""
     if responses.is_order(answer, key, request):
         return recorded(answer.body, repeated=answer.status == HTTPStatus.OK)
-    return refused(answer, key) if responses.is_rejection(answer, key, request["item"]) else None
+    return refused(answer, key) if responses.rejects_key(answer, key) else None
 
 
 def of_cart(request: Mapping[str, Any], answer: HttpAnswer, key: str) -> Order | Refused | None:

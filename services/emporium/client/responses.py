@@ -126,7 +126,7 @@ def is_cart(answer: HttpAnswer, request_id: str, cart: Mapping[str, Any]) -> boo
         answer.status in SUCCESS
         and _is_any_order(answer.content)
         and answer.body.get("request_id") == request_id
-        and _quantities(answer.body.get("lines", ())) == _quantities(cart["lines"])
+        and _quantities(answer.body["lines"]) == _quantities(cart["lines"])
     )
 
 
@@ -147,26 +147,13 @@ def has_items(answer: HttpAnswer, path: str, request: Mapping[str, Any]) -> bool
 
 
 def rejects_key(answer: HttpAnswer, request_id: str) -> bool:
-    """Whether the response is a rejection that names this key."""
+    """Whether the store has finally rejected the request with this idempotency key, which proves
+    that no earlier attempt succeeded."""
     return (
         did_nothing(answer)
         and REJECTIONS.get(problem_of(answer)) == answer.status
         and answer.body.get("request_id") == request_id
     )
-
-
-def is_rejection(answer: HttpAnswer, request_id: str, item: str) -> bool:
-    """Whether the store has finally rejected the purchase with this idempotency key, which proves
-    that no earlier attempt of this purchase succeeded."""
-    if "request_id" in answer.body:
-        return rejects_key(answer, request_id)
-    # Frontends of earlier releases do not name the key, so their message has to name the item.
-    matches = {
-        (404, "not-found"): detail_of(answer) == f"there is no item {item}",
-        (409, "out-of-stock"): detail_of(answer).startswith(f"item {item}: "),
-        (422, "conflict"): True,
-    }.get((answer.status, problem_of(answer)))
-    return bool(matches) and did_nothing(answer)
 
 
 def did_nothing(answer: HttpAnswer) -> bool:
@@ -183,8 +170,7 @@ def is_invalid(answer: HttpAnswer) -> bool:
 def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[str, Any]) -> bool:
     """Whether the response is the store's decision about a purchase, in `/v1` or in an edition."""
     if path.startswith("/v1/"):
-        item = purchase["item"]
-        return is_order(answer, request_id, purchase) or is_rejection(answer, request_id, item)
+        return is_order(answer, request_id, purchase) or rejects_key(answer, request_id)
     decided = answer.status in (HTTPStatus.OK, HTTPStatus.NOT_FOUND)
     readable = detail_of(answer) if "error" in answer.body else answer.content
     return decided and bool(readable) and answer.headers.get(KEY_HEADER) == request_id
@@ -217,10 +203,9 @@ def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
             return _is_list_of(body.get("items"), {"item": str, "available": int, "price": int})
         case ["v1", "items", item]:
             return _has_shape(body, ITEM) and body["item"] == item
-        case ["v1", "orders" | "ledger" as name]:
-            position = "watermark" if name == "orders" else "next"
+        case ["v1", "orders" | "ledger"]:
             orders = body.get("orders")
-            return position in body and isinstance(orders, list) and all(map(_is_any_order, orders))
+            return "next" in body and isinstance(orders, list) and all(map(_is_any_order, orders))
         case ["v1", "events"]:
             is_page = _has_shape(body, {"events": list, "next": str})
             return is_page and all(map(_is_event, body["events"]))
@@ -233,10 +218,8 @@ def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
             return _has_shape(body, DOCUMENTS[route]) if route in DOCUMENTS else None
 
 
-def _is_any_order(value: object) -> bool:
-    if isinstance(value, dict) and "lines" in value:
-        return _has_shape(value, CART) and _is_list_of(value["lines"], LINE)
-    return _has_shape(value, ORDER)
+def _is_any_order(value: Any) -> bool:
+    return _has_shape(value, CART) and _is_list_of(value.get("lines"), LINE)
 
 
 def _is_event(value: Any) -> bool:

@@ -87,7 +87,7 @@ class Archiver:
         # Whether each poll also fetches the new rows. That is wasteful while writes fail or another
         # archiver stores the rows.
         self._reads_ahead = False
-        self._is_tested = self._is_stopping = False
+        self._is_tested = False
         self._maintenance: Maintenance | None = None
         self._id, self._failures = secrets.token_hex(8), 0
         self._problems = dict.fromkeys(_DUTIES, "")
@@ -102,7 +102,7 @@ class Archiver:
         catalog and call `copied`. `is_last` marks the final call before the archiver stops. Returns
         False after a failure."""
         if is_last:
-            self._searched, self._is_stopping = 0, True
+            self._searched = 0
         try:
             done = False
             while not done:
@@ -216,9 +216,7 @@ class Archiver:
         )
 
     def _mark(self, history: History, header: Header, end: End) -> None:
-        # When stopping, also rewrite the ledger's `latest` object, because a restore by release
-        # 0.3.0 reads that object and ignores markers.
-        replaced = mark(history, header, end._replace(latest=None) if self._is_stopping else end)
+        replaced = mark(history, header, end)
         if end.doubt and self._tip:
             self._failures += 1
             self._notify(f"{end.doubt}; it was written again")
@@ -342,8 +340,8 @@ class Archiver:
 
     def _send_proofs(self) -> None:
         """Send the catalog the number and hash of archived rows that it has lost (`proofs`). Every
-        report repeats them, because the catalog may not have kept them: its leader may have run an
-        older release, or its data may have been rolled back since."""
+        report repeats them, because the catalog may not have kept them: its data may have been
+        rolled back since."""
         for proof in self._proofs:
             self._source(ReadRows(proof=wire.encode(proof)))
 

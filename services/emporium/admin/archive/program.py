@@ -185,7 +185,7 @@ def run(given: argparse.Namespace, report: Report) -> int:
     except (OSError, UnicodeError) as error:
         option = "--archive-token-file" if given.token_file is None else "--token-file"
         raise LocalError(f"cannot read {option} {path}: {error}") from None
-    state = getattr(given, "state_file", None)
+    state = given.state_file
     if state and (state.is_dir() or not os.access(state.parent, os.W_OK)):
         raise LocalError(f"--state-file {state} must be a file in a writable directory")
     ca_file = ca_file_of(given, path)

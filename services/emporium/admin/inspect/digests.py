@@ -41,7 +41,7 @@ class Digest:
     chain: str
     inventory: Mapping[str, Mapping[str, int]]
     restock: AutomaticRestock | None = None  # only for a catalog replica
-    rows: int | None = None  # ledger rows; older releases have one row per order
+    rows: int | None = None  # ledger rows; None below feature level 3, where each order is one row
 
     @classmethod
     def of(cls, name: str, role: str, answer: Mapping[str, Any]) -> Digest:
@@ -65,10 +65,6 @@ class DigestUnavailable(RuntimeError):
     """A replica did not report its state."""
 
 
-class QueryUnsupported(DigestUnavailable):
-    """The replica did not understand the query."""
-
-
 def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
     """Fetch and decode `/v1/digest` from the replica `name` at `address`. Raises
     DigestUnavailable."""
@@ -80,8 +76,7 @@ def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
 
 def fetch_summary(name: str, address: str, token: str, rows: Sequence[int]) -> StateSummary:
     """Fetch a replica's state digests. An order replica also reports a digest of its item totals
-    after each of the ledger `rows` that it has applied recently. Raises DigestUnavailable, or its
-    subclass QueryUnsupported for an older release."""
+    after each of the ledger `rows` that it has applied recently. Raises DigestUnavailable."""
     url = f"{base_url(address)}/v1/digest?summary={','.join(map(str, rows))}"
     found = _fetch(name, url, token, "digests")
     fields = [found.get(field) for field in StateSummary.__struct_fields__]
@@ -99,7 +94,7 @@ def _fetch(name: str, url: str, token: str, field: str) -> dict[str, Any]:
     except (requests.RequestException, ValueError) as error:
         raise DigestUnavailable(f"{name} returned no digest: {error}") from error
     if answer.status_code != requests.codes.ok or field not in found:
-        understood = answer.status_code not in (requests.codes.ok, requests.codes.bad_request)
-        kind = DigestUnavailable if understood else QueryUnsupported
-        raise kind(f"{name} returned no digest: {answer.status_code} {answer.text[:200]}")
+        raise DigestUnavailable(
+            f"{name} returned no digest: {answer.status_code} {answer.text[:200]}"
+        )
     return found

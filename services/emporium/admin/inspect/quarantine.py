@@ -10,7 +10,7 @@ bootstrap entry (its first log entry) has the digest of that state, which identi
 journals. The new group supersedes every other group in the directory, except an order group that
 later formed without an operator.
 
-This module's source also runs in the pods of older releases (`in_pod`), so it imports nothing from
+This module's source also runs in pods of another release (`in_pod`), so it imports nothing from
 Emporium.
 """
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,7 +19,6 @@ from typing import Any
 from emporium.admin.inspect.digests import (
     Digest,
     DigestUnavailable,
-    QueryUnsupported,
     fetch_digest,
     fetch_summary,
 )
@@ -145,10 +145,7 @@ def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Fi
         for role in GROUPS
     }
     try:
-        try:
-            return _compare_summaries(groups, token)
-        except QueryUnsupported:
-            return _compare_digests(groups, token)
+        return _compare_summaries(groups, token)
     except DigestUnavailable as error:
         return [Finding(EQUAL, passed=False, detail=str(error))]
 
@@ -167,24 +164,10 @@ def _compare_summaries(groups: dict[str, list[Endpoint]], token: str) -> list[Fi
         time.sleep(POLL_S)
     # Summaries only show that replicas differ. After a mismatch, fetch the item counts of every
     # replica, which identify the differing items if the store is idle.
-    named = RunningStates()
-    named.add(
-        _digests(groups if compared.mismatches else {"catalog": groups["catalog"][:1]}, token)
-    )
+    asked = groups if compared.mismatches else {"catalog": groups["catalog"][:1]}
+    errors = wrong_counts(_digests(asked, token)) or compared.mismatches
     items = f"{compared.items} items" if compared.groups_compared else ""
-    return _findings(compared.states, named.wrong or compared.mismatches, items)
-
-
-def _compare_digests(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
-    """Compare replicas of older releases, which report all their items in every round."""
-    states = RunningStates()
-    deadline = time.monotonic() + EQUAL_S
-    while True:
-        states.add(_digests(groups, token))
-        findings = states.findings()
-        if all(found.passed for found in findings) or time.monotonic() > deadline:
-            return findings
-        time.sleep(POLL_S)
+    return _findings(compared.states, errors, items)
 
 
 def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
@@ -195,32 +178,20 @@ def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
     ]
 
 
-class RunningStates:
-    """Accumulates and checks the states that the replicas report over several polling rounds."""
-
-    def __init__(self) -> None:
-        self._states = ComparedStates[Counts]()
-        self.wrong: set[str] = set()  # errors in the catalog replicas' item counts
-        self._compared = ""  # how many items were compared with the orders, as text
-
-    def add(self, digests: Sequence[Digest]) -> None:
-        """Add the states reported in one polling round. Check each catalog replica's item counts,
-        and compare them with those of any order replica seen at the same ledger length."""
-        for each in digests:
-            state = (each.digest, each.rows or each.length, each.chain)
-            self._states.add(each.role, each.name, each.applied, state, each.inventory)
-        for length in {each.rows or each.length for each in digests}:
-            catalogs, orders = self._states.inventories[length].values()
-            for name, inventory in catalogs.items():
-                if orders:
-                    self._compared = f"{len(inventory)} items"
-                for sums in orders.values() or [None]:
-                    self.wrong |= {f"{name}, {error}" for error in item_errors(inventory, sums)}
-
-    def findings(self) -> list[Finding]:
-        """Report whether the replicas of each group agree, both groups have the same sales, and
-        each item's stock is conserved at every catalog replica and matches the orders."""
-        return _findings(self._states, self.wrong, self._compared)
+def wrong_counts(digests: Sequence[Digest]) -> set[str]:
+    """Check each catalog replica's item counts, and compare them with those of the order replicas
+    that have the same ledger length."""
+    orders = defaultdict[int, list[Counts]](list)
+    for each in digests:
+        if each.role == "order":
+            orders[each.rows or each.length].append(each.inventory)
+    return {
+        f"{catalog.name}, {error}"
+        for catalog in digests
+        if catalog.role == "catalog"
+        for sums in orders[catalog.rows or catalog.length] or [None]
+        for error in item_errors(catalog.inventory, sums)
+    }
 
 
 def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> list[Finding]:

@@ -49,9 +49,7 @@ def read_reports(
             raise LocalError(f"{url}: {cluster.get('detail')}", rejection_hint(store.token_file))
     try:
         frontends = [row | {"role": "frontend"} for row in cluster["frontends"]]
-        leaders = cluster.get("leaders") or cluster["reigns"]
-        leaderless = [role for role in GROUPS if leaders[role] is None]
-        health = frontend_health(cluster.get("health"), leaderless)
+        health = frontend_health(cluster.get("health"))
         rows = (*frontends, *cluster["replicas"])
         return [_report(row, cluster["modes"], health) for row in rows]
     except (KeyError, TypeError):

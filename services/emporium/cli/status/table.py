@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
-from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -14,7 +12,6 @@ import msgspec
 
 from emporium.cli.selection import advice
 from emporium.cli.shared.console import Console
-from emporium.core.contracts.health.leaders import NO_REPLICA
 from emporium.core.contracts.health.processes import STARTING
 from emporium.core.contracts.health.store_health import FrontendHealth
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
@@ -125,12 +122,7 @@ def _report(
         endpoint.role, endpoint.replica, endpoint.address, pid, state, note=endpoint.note
     )
     if endpoint.role == "frontend":
-        leaderless = [
-            role
-            for role in GROUPS
-            if status.get(f"{role}_leader", status.get(f"{role}_primary")) == NO_REPLICA
-        ]
-        report = replace(report, health=frontend_health(status.get("health"), leaderless))
+        report = replace(report, health=frontend_health(status.get("health")))
         if status.get("serving") is False:
             return replace(report, serving=False, note="not serving: a leader is unreachable")
     if endpoint.role not in GROUPS or not status:
@@ -172,13 +164,12 @@ def _report(
     )
 
 
-def frontend_health(reported: object, leaderless: Iterable[str]) -> FrontendHealth | None:
-    """Parse a frontend's `health`. A frontend of an older release does not report that field. It is
-    then assumed unable to sell if any group is `leaderless`; otherwise the result is None."""
-    with contextlib.suppress(msgspec.ValidationError):
+def frontend_health(reported: object) -> FrontendHealth | None:
+    """Parse a frontend's `health`. Returns None if it is missing or invalid."""
+    try:
         return msgspec.convert(reported, FrontendHealth)
-    reason = "; ".join(f"the {role} group has no known leader" for role in leaderless)
-    return FrontendHealth(selling=False, reason=reason) if reason else None
+    except msgspec.ValidationError:
+        return None
 
 
 def divergence_note(status: dict[str, Any]) -> str:
@@ -190,11 +181,6 @@ def divergence_note(status: dict[str, Any]) -> str:
         "ledger_mismatch": "ledger mismatch: purchases are rejected",
     }
     return ", ".join(note for flag, note in notes.items() if status.get(flag))
-
-
-def diverged_names(reports: list[ProcessReport]) -> list[str]:
-    """The replicas that have diverged from their group or from the catalog."""
-    return [f"{each.role}-{each.id}" for each in reports if each.diverged or each.ledger_mismatch]
 
 
 def _number(status: dict[str, Any], name: str) -> int | None:

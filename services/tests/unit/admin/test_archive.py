@@ -610,16 +610,14 @@ def test_a_failure_to_read_destroys_nothing(objects, restore, monkeypatch):
 
 
 def test_an_upgraded_archive_does_not_pass_for_its_old_end(objects, restore):
-    """A stopping archiver also updates the marker that 0.3.0 reads."""
+    """The archiver of 0.3.0 wrote no markers, so their loss must not look like such an archive."""
     shop, history = Shop(), layout.History(objects, A)
     shop.sell_and_archive(objects)
     as_of_0_3_0(objects)
-    archiver = shop.sell_and_archive(objects, 2)
+    shop.sell_and_archive(objects, 2)
     objects.delete([key(3), key(4), *history.markers()])
     with pytest.raises(LocalError):
         restore([])
-    assert archiver.sync(is_last=True)
-    assert history.ledger.latest().last == 4
 
 
 def test_the_first_row_is_checked_too(objects):

@@ -5,21 +5,23 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
+import msgspec
 import pytest
 
 from emporium.admin import smoke
+from emporium.core.contracts.health.processes import process_of
+from emporium.core.contracts.health.store_health import HealthProblem
+from emporium.core.contracts.health.verdict import diagnose
 
 
-def cluster(**changes: Any) -> dict[str, Any]:
-    """The document of a healthy store of three and three replicas, with changes at catalog-1."""
-    replicas = [
-        {"role": role, "id": number, "healthy": True, "voter": True, "caught_up": True}
-        for role in ("catalog", "order")
-        for number in range(3)
-    ]
-    replicas[1].update(changes)
-    replicas.append({"role": "cache", "id": 0, "healthy": True})
-    return {"replicas": replicas, "leaders": {"catalog": {"id": 0}, "order": {"id": 0}}}
+def cluster(*problems: tuple[str, str], **gauges: Any) -> dict[str, Any]:
+    """The document of a store with these problems, each a kind and a text. `gauges` are those of
+    the catalog's leader."""
+    leader = {"role": "catalog", "id": 0, "healthy": True, "leading": True, **gauges}
+    others = [{"role": "order", "id": 0, "leading": True}]
+    reported = [HealthProblem(kind, (), None, text) for kind, text in problems]
+    _, found = diagnose([process_of(row | {"state": "up"}) for row in (leader, *others)], reported)
+    return {"replicas": [leader, *others], "health": {"problems": msgspec.to_builtins(found)}}
 
 
 def answers(
@@ -40,8 +42,7 @@ def answers(
 
 
 def test_a_healthy_store_has_no_problem() -> None:
-    """Its replicas are voters, caught up and send heartbeats, and an item can be read; a cache has
-    no vote."""
+    """Its frontend reports none, and an item can be read."""
     assert smoke.find_problems(answers(cluster(), [{"item": "7"}])) == []
 
 
@@ -58,47 +59,13 @@ def test_the_editions_own_route_has_to_show_the_item(edition: str, path: str) ->
 
 
 @pytest.mark.parametrize(
-    ("changes", "problem"),
-    [
-        ({"healthy": False}, "heartbeat"),
-        ({"voter": False}, "voter"),
-        ({"caught_up": False}, "caught up"),
-    ],
+    "kind", ["cannot_sell", "process_down", "replica_behind", "voter_without_address"]
 )
-def test_an_unhealthy_replica_is_named(changes: dict[str, Any], problem: str) -> None:
-    """Each problem is one sentence."""
-    [found] = smoke.find_problems(answers(cluster(**changes), [{"item": "7"}]))
-    assert "catalog-1" in found
-    assert problem in found
-
-
-def test_a_voter_without_a_pod_fails_the_test() -> None:
-    """It has no row. A slow disk may recover by itself."""
-    problems = [{"kind": kind, "text": kind} for kind in ("slow_disk", "voter_without_address")]
-    document = cluster() | {"health": {"problems": problems}}
-    [problem] = smoke.problems_in(document)
-    assert "voter_without_address" in problem
-
-
-def test_a_learner_outside_of_the_voter_set_has_to_be_caught_up() -> None:
-    """After `replicas` was raised its id isn't in the set. A replica that lost its disk has to
-    become a voter again."""
-
-    def outside(role: str, replica: int) -> bool:
-        return (role, replica) == ("catalog", 1)
-
-    items = [{"item": "7"}]
-    assert smoke.find_problems(answers(cluster(voter=False), items), outside) == []
-    problems = smoke.find_problems(answers(cluster(voter=False, caught_up=False), items), outside)
-    assert ["caught up" in problem for problem in problems] == [True]
-
-
-def test_a_group_without_a_leader_is_named() -> None:
-    """The group of the orders has no primary."""
-    document = cluster()
-    document["leaders"]["order"] = None
+def test_a_problem_that_blocks_a_rollout_is_named(kind: str) -> None:
+    """A slow disk may recover by itself."""
+    document = cluster(("slow_disk", "a slow disk"), (kind, "the cause"))
     [problem] = smoke.find_problems(answers(document, [{"item": "7"}]))
-    assert "order" in problem
+    assert "the cause" in problem
 
 
 def test_a_store_without_items_isnt_healthy() -> None:
@@ -140,7 +107,7 @@ def test_the_archive_is_checked(reports, expected, status, shown, monkeypatch, c
 
     def get(path: str) -> Any:
         gauges = next(remaining, reports[-1]) if path == "/v1/cluster" else {}
-        return answers(cluster(leading=True, **gauges), [{"item": "7"}])(path)
+        return answers(cluster(**gauges), [{"item": "7"}])(path)
 
     clock = SimpleNamespace(monotonic=lambda: sum(slept), sleep=slept.append)
     monkeypatch.setattr(smoke, "time", clock)

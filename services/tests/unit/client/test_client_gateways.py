@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from typing import Any
 
 import pytest
-from werkzeug import Request, Response
+from werkzeug import Response
 
 from emporium import Client, NoAnswerError, Recorded, Refused, RejectedError, StoreError, Unknown
 from emporium.core.http.web.documents import problem_document
@@ -82,23 +81,13 @@ def test_no_call_takes_a_foreign_response_for_a_result(response: tuple[int, Any]
         assert isinstance(books.buy_book("1", deadline_s=0), Unknown)
 
 
-@pytest.mark.parametrize("names_key", [True, False], ids=["current", "earlier release"])
 @pytest.mark.parametrize(
     ("item", "key", "reason"),
     [("99", "", "unknown_item"), ("1", "", "out_of_stock"), ("1", KEY, "conflict")],
 )
-def test_a_rejection_settles_an_open_key(
-    shop: Frontend, item: str, key: str, reason: str, *, names_key: bool
-) -> None:
+def test_a_rejection_settles_an_open_key(shop: Frontend, item: str, key: str, reason: str) -> None:
     """It is recorded under the key, so it covers the attempt whose response was lost."""
-
-    def rejection(request: Request) -> Response:
-        response = forward(shop)(request)
-        document = json.loads(response.data)
-        assert document.pop("request_id") == request.headers["Idempotency-Key"]
-        return response if names_key else respond(response.status_code, document)(request)
-
-    with gateway(forward(shop), respond(502), rejection) as address, Client(address) as client:
+    with gateway(forward(shop), respond(502), forward(shop)) as address, Client(address) as client:
         client.buy("1", request_id=KEY)
         outcome = client.buy(item, 1000, request_id=key)
     assert outcome == Refused(outcome.request_id, reason)

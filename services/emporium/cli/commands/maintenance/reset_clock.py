@@ -18,7 +18,6 @@ from emporium.local.errors import CommandLineError, LocalError
 
 _HINTS: Final = {
     "feature-not-enabled": "run `emporium upgrade finalize` first",
-    "not-found": "check --url, or upgrade the store and run `emporium upgrade finalize` first",
     "clocks-disagree": "nothing was changed; correct the clocks, or start the stopped replicas",
 }
 

@@ -60,6 +60,5 @@ def _sources(frontends: Frontends, method: str) -> str:
     for name, response in frontends.responses_to(method, "/v1/cluster/resume-sales", problems):
         if "sources" in response.body:
             return " and ".join(map(source_text, response.body["sources"]))
-        hint = "check --url and --token-file; the store must run release 0.6.0 or later"
-        raise LocalError(f"{name}: {responses.describe(response)}", hint)
+        raise LocalError(f"{name}: {responses.describe(response)}", "check --url and --token-file")
     raise LocalError("; ".join(problems), "see `emporium status`; the command is safe to repeat")

@@ -16,11 +16,9 @@ URL = "http://127.0.0.1:8000"
     [({}, 0), ({"healthy": False}, 1), ({"diverged": True}, 1), ({"ledger_mismatch": True}, 1)],
 )
 def test_an_unhealthy_replica_fails_the_status(monkeypatch, fields, code):
-    """Frontends of older releases omit both flags."""
+    """It is silent, or has diverged from its group or from the ledger."""
     cluster = make_frontend().client.get("/v1/cluster").json
-    row = cluster["replicas"][3]
-    del row["diverged"], row["ledger_mismatch"]
-    row.update(fields)
+    cluster["replicas"][3].update(fields)
     monkeypatch.setattr(Client, "get", lambda *_: cluster)
     assert cli.main(["status", "--url", URL]) == code
 
@@ -104,16 +102,3 @@ def test_a_follower_behind_a_broken_link_is_up(cluster, run):
     cluster["health"]["problems"] = [link]
     code, _, rows = run()
     assert (code, rows["order-1"]["state"]) == (0, "up")
-
-
-@pytest.mark.parametrize("field", ["leaders", "reigns"])
-def test_an_older_release_is_judged_by_its_leaders(cluster, run, field):
-    """With both leaders it is unknown whether the store sells."""
-    leaders = cluster.pop("leaders")
-    del cluster["health"], cluster["reigns"]
-    cluster[field] = leaders
-    code, health, _ = run()
-    assert (code, health["selling"]) == (0, None)
-    leaders["order"] = None
-    code, health, _ = run()
-    assert (code, health["selling"]) == (1, False)

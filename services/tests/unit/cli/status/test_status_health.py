@@ -188,15 +188,12 @@ def test_a_store_without_frontends_does_not_sell(statuses, run):
 @pytest.mark.parametrize(
     ("reported", "expected"),
     [
-        ({"order_leader": 0, "catalog_leader": 0}, (0, None)),
-        ({"order_leader": -1, "catalog_leader": 0}, (1, False)),
-        ({"order_primary": 0, "catalog_primary": -1}, (1, False)),
         ({"health": {"selling": "maybe"}}, (0, None)),
         (None, (1, None)),
     ],
 )
 def test_frontends_that_report_no_health_are_not_said_to_sell(statuses, run, reported, expected):
-    """Older releases report only their leaders, and a silent frontend reports nothing."""
+    """Its report is invalid, or it is silent."""
     statuses["frontend-0"] = statuses["frontend-1"] = reported
     code, health = run()
     assert (code, health.selling) == expected
@@ -204,7 +201,7 @@ def test_frontends_that_report_no_health_are_not_said_to_sell(statuses, run, rep
 
 
 def test_low_space_is_shown_without_failing(statuses, capsys, tmp_path):
-    """A replica of an older release reports none."""
+    """A replica that reports no disk space has an empty cell."""
     statuses["order-1"] |= {"disk_free_bytes": 100 * 2**20, "disk_size_bytes": 2**30}
     statuses["order-0"] |= {"disk_free_bytes": 100 * 2**30, "disk_size_bytes": 2**40}
     assert cli.main(["status", "--json", "--data", str(tmp_path)]) == 0
@@ -218,7 +215,7 @@ def test_low_space_is_shown_without_failing(statuses, capsys, tmp_path):
 
 @pytest.mark.parametrize("verified", [{}, {"archive_verified_at": 1_800_000_000_000}])
 def test_a_problem_of_the_archive_fails_a_store_that_sells(statuses, run, capsys, verified):
-    """Even without a lag. A leader of 0.3.0 has no time of verification."""
+    """Even without a lag. An archive may not have been verified yet."""
     statuses["catalog-0"] |= {"archive_lag_seconds": 0, "archive_lag_rows": 0} | verified
     statuses["catalog-0"]["archive_problem"] = "denied"
     code, health = run()
