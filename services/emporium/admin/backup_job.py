@@ -33,7 +33,7 @@ from emporium.admin.backup.in_pod import SUFFIX
 from emporium.admin.backup.object_store import s3_client
 from emporium.admin.backup.pods import Source, in_pod_source, pull, unpack
 from emporium.admin.backup.rotation import is_backup_of, read_ledger, read_position, replaced
-from emporium.admin.backup.scratch import SCRATCH_PREFIX, remove_abandoned, scratch_in
+from emporium.admin.backup.scratch import remove_abandoned, scratch_in
 from emporium.admin.backup.store_backup import back_up, read_store_backup
 from emporium.core.ops.errors import DataFolderInUse
 from emporium.core.ops.files import sync_folder
@@ -47,7 +47,6 @@ ANSWER_S: Final = 60.0
 PATIENCE_S: Final = 300
 PAUSE_S: Final = 10.0
 # Prefix of the directory for the copied journals and the unverified backup.
-PULLED: Final = SCRATCH_PREFIX
 
 
 class Channel(IntEnum):

@@ -57,19 +57,6 @@ def is_local(url: str) -> bool:
     return address.is_loopback or address.is_unspecified
 
 
-def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
-    """Return the keyword arguments that control how `requests` uses proxies and .netrc. A direct
-    request ignores proxy variables and .netrc, and a request with a token ignores .netrc. Unlike
-    `trust_env = False`, this keeps the CA bundle variables. Redirects are left to the caller,
-    because `requests` would read .netrc again for them."""
-    options: dict[str, Any] = {"allow_redirects": False}
-    if direct:
-        options["proxies"] = {"http": "", "https": "", "all": ""}
-    if direct or has_token:
-        options["auth"] = _without_netrc
-    return options
-
-
 def _without_netrc(request: requests.PreparedRequest) -> requests.PreparedRequest:
     """An `auth` hook that only applies a login from the URL. Passing any hook stops `requests` from
     reading .netrc."""
@@ -82,7 +69,10 @@ def direct_request(
 ) -> requests.Response:
     """Send a request that ignores proxy variables and .netrc. Use it for an address of the store
     itself or of its Kubernetes cluster."""
-    options = request_options(direct=True) | more
+    # Unlike `trust_env = False`, these options keep the CA bundle variables. Redirects are left to
+    # the caller, because `requests` would read .netrc again for them.
+    proxies = {"http": "", "https": "", "all": ""}
+    options = {"allow_redirects": False, "proxies": proxies, "auth": _without_netrc, **more}
     if not (ca_file := tls.chosen(ca_file)):
         return requests.request(method, url, timeout=timeout, **options)
     with new_session(ca_file) as session:

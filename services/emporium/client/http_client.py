@@ -7,16 +7,13 @@ All attempts of a purchase use the same idempotency key, so a retry never buys t
 from __future__ import annotations
 
 from functools import partial
+from typing import Self
 
 from emporium.client._async_client import AsyncClient
-from emporium.client._operations import (
-    MAX_PAGE_ITEMS,
-    Decision,
-    Judge,
-    Operations,
-    ReadLevel,
-    blocking,
-)
+from emporium.client._base_client import BaseClient
+from emporium.client._calls import DEADLINE_S
+from emporium.client._operations import Operations, blocking
+from emporium.client._transports.blocking_transport import BlockingTransport
 from emporium.client.catalog import Availability, ReadItem
 from emporium.client.errors import (
     CertificateError,
@@ -27,59 +24,27 @@ from emporium.client.errors import (
     StoreError,
 )
 from emporium.client.feed import Event, EventIterator, EventPage
-from emporium.client.frontends import (
-    ANSWER_TIMEOUT_S,
-    CONNECT_TIMEOUT_S,
-    DEADLINE_S,
-    MAX_RETRY_AFTER_S,
-    PAUSE_S,
-    FrontendPool,
-)
-from emporium.client.orders import (
-    Line,
-    Order,
-)
-from emporium.client.outcomes import (
-    MALFORMED,
-    REASONS,
-    OrderOutcome,
-    PurchaseOutcome,
-    Recorded,
-    Refused,
-    Unknown,
-)
-from emporium.client.responses import KEY_HEADER, HttpAnswer
+from emporium.client.orders import Line, Order
+from emporium.client.outcomes import OrderOutcome, Recorded, Refused, Unknown
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 
+# The names of the package `emporium`.
 __all__ = [
-    "ANSWER_TIMEOUT_S",
-    "CONNECT_TIMEOUT_S",
     "DEADLINE_S",
-    "KEY_HEADER",
-    "MALFORMED",
-    "MAX_PAGE_ITEMS",
-    "MAX_RETRY_AFTER_S",
     "NO_OWN_LIMIT",
-    "PAUSE_S",
-    "REASONS",
     "AsyncClient",
     "Availability",
     "CertificateError",
     "Client",
     "CursorInvalidError",
-    "Decision",
     "Event",
     "EventPage",
-    "HttpAnswer",
     "ItemNotFoundError",
-    "Judge",
     "Line",
     "NoAnswerError",
     "Order",
     "OrderOutcome",
-    "PurchaseOutcome",
     "ReadItem",
-    "ReadLevel",
     "Recorded",
     "Refused",
     "RejectedError",
@@ -88,7 +53,7 @@ __all__ = [
 ]
 
 
-class Client(FrontendPool):
+class Client(BaseClient[BlockingTransport]):
     """A client of the store, which threads and forked processes can share. It is also a context
     manager. It sends in the caller's thread, and keeps up to 40 idle connections to each frontend.
 
@@ -127,3 +92,23 @@ class Client(FrontendPool):
         until then. To fix the position now, or to save it, use `read_events("end").next`."""
         read = partial(self.read_events, deadline_s=deadline_s)
         return EventIterator(read, after, follow=follow, retry=follow and deadline_s is None)
+
+    attempt = blocking(Operations.attempt)
+    next_frontend = blocking(Operations.next_frontend)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the idle connections, and the others after their requests. The client stays
+        usable."""
+        self._transport.close()
+
+    def _new_call(self) -> Operations:
+        return Operations(self._shared, self._transport, switch=self.next_frontend)
+
+    def _new_transport(self, ca_file: str) -> BlockingTransport:
+        return BlockingTransport(ca_file)

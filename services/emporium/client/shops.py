@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
 
-from emporium.client.http_client import HttpAnswer
+from emporium.client.responses import HttpAnswer
 
 
 @dataclass(frozen=True, slots=True)

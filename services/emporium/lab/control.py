@@ -8,7 +8,7 @@ checked.
 |---|---|
 | `GET /state?after=N` | waits until the state's version exceeds N, for at most ten seconds |
 | `POST /processes` `{"action", "target"}` | `kill`, `start`, `pause` or `resume` one process |
-| the same with `"when"` | `now`: a frontend is signalled before the response; `never`: a dry run |
+| the same with `"when": "never"` | only checks the request |
 | `POST /load` `{"clients"}` | sets the number of clients that buy and read |
 | `POST /scenarios` `{"number", "reading_ms"}` | plays a lesson step by step |
 """
@@ -36,10 +36,6 @@ WAIT_S: Final = 10.0
 STOP_POLL_S: Final = 0.25
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
-LATER_S: Final = 0.1
-"""The delay before a frontend is killed or paused, unless `when` is "now". The target may be the
-frontend that sent the request. Older frontends send no `when`, and need this time to respond to
-their own client first."""
 _ACTION_PATHS: Final = ("/processes", "/scenarios", "/load")
 
 
@@ -102,15 +98,10 @@ class Control:
         }
         if action not in actions:
             raise LocalError(f"unknown action {action!r}; allowed: {', '.join(actions)}")
-        endpoint = self._launcher.plan.endpoint(target)
+        self._launcher.plan.endpoint(target)
         if when == "never":
             return
-        if when != "now" and endpoint.role == "frontend" and action in ("kill", "pause"):
-            # Raise now if the process is dead, because the timer cannot report an error.
-            self._launcher.key(target)
-            threading.Timer(LATER_S, actions[action], (target,)).start()
-        else:
-            actions[action](target)
+        actions[action](target)
         self.update({**self._states, target: self._launcher.state(target)})
 
 

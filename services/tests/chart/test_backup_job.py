@@ -78,7 +78,7 @@ def test_a_backup_is_audited(tmp_path: Path, capsys: pytest.CaptureFixture[str])
 def test_what_a_killed_pod_left_goes_with_the_next_backup(tmp_path: Path) -> None:
     """It may be most of the volume. What another backup uses stays."""
     folder = tmp_path / "backups"
-    for name in (f"{backup_job.PULLED}killed", ".pulled-used"):
+    for name in (f"{backup_job.SCRATCH_PREFIX}killed", ".pulled-used"):
         (folder / name / "data").mkdir(parents=True)
     used = FolderLock(folder / ".pulled-used")
     used.acquire(0.0)

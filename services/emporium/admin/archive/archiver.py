@@ -356,7 +356,7 @@ class Archiver:
             verified=self.verified,
             failures=self._failures,
         )
-        self.silent_ms = self._source(report).silent_ms or 0
+        self.silent_ms = self._source(report).silent_ms
 
     @contextlib.contextmanager
     def _doing(self, duty: str) -> Iterator[None]:

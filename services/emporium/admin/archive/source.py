@@ -79,7 +79,7 @@ class CatalogLeader:
                 continue
             if status == HTTPStatus.OK:
                 self._leader, page = address, msgspec.convert(body, RowPage)
-                if query.report and page.silent_ms is not None:
+                if query.report:
                     self._counted[query.archiver] = query.failures
                 known = {"settings": fenced(page.store.settings), **self._known}
                 return replace(page, store=replace(page.store, **known))

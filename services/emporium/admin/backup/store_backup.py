@@ -85,7 +85,7 @@ from emporium.local.private_format import PRIVATE, fenced, is_private
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
 
-FORMAT, VERSION = "emporium-store-backup", 3
+FORMAT = "emporium-store-backup"
 ROLES = ("order", "catalog")
 """The groups, in the sequence in which a backup file contains them."""
 PRESET = ("like", "dialect")

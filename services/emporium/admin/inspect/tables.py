@@ -54,24 +54,6 @@ class _Copy(NamedTuple):
     sha256: str
 
 
-def table_of(
-    folder: StoreFolder,
-    name: str,
-    edition: Edition,
-    progress: Progress = lambda _: None,
-    *,
-    like: str = "",
-    decimals: int = 2,
-) -> tuple[str, Iterator[str]]:
-    """Replay a replica's journal, and return the relative path of its CSV file of items or orders,
-    and that file's text in chunks. `like` names the store's preset (`--like`), if any. Raises
-    LocalError, also while iterating."""
-    state = _state_of(folder, name)
-    if state.failure:
-        raise state.failure
-    return _tables_of(state, edition, progress, like, details=False, decimals=decimals)[0]
-
-
 def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
     """Replay a replica's current and quarantined journals, and return the state with the most
     committed orders."""

@@ -18,7 +18,6 @@ from emporium.admin.inspect.replay import ReplayedState, require_access
 from emporium.admin.inspect.standalone import StandaloneFolder
 from emporium.admin.inspect.survey import is_pulled
 from emporium.admin.recovery.force_new_plan import ForceNewPlan
-from emporium.admin.recovery.force_new_report import explain
 from emporium.admin.recovery.new_group import place_group
 from emporium.admin.recovery.recovered_state import (
     FOREIGN_HINT,
@@ -40,8 +39,6 @@ from emporium.editions import EditionError, find_edition
 from emporium.local.errors import LocalError
 from emporium.local.folder import NOT_PULLED, StoreFolder
 from emporium.roles.catalog.state_machine import CatalogState
-
-__all__ = ["ForceNewPlan", "explain", "force_new", "make_plan"]
 
 
 class _AlreadyReplaced(LocalError):

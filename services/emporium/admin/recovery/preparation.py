@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from emporium.admin.recovery import force_new, new_group
+from emporium.admin.recovery.force_new_report import explain
 from emporium.core.storage.row_table import Progress
 from emporium.local.folder import StoreFolder
 
@@ -29,4 +30,4 @@ def prepare_force_new(
         return [text], unfinished.finish
     store = describe(folder) if unfinished is None else unfinished.store
     plan = force_new.make_plan(folder, role, store, progress)
-    return force_new.explain(plan), partial(force_new.force_new, plan, progress)
+    return explain(plan), partial(force_new.force_new, plan, progress)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import contextlib
 import os
 import sys
 
@@ -69,7 +68,7 @@ def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontend
     # because the command must reach whichever replica is the leader.
     for only in [""] if role == "frontend" else [pod["metadata"]["name"] for pod in pods]:
         tunnel = Tunnel(store, role, ca_file, only)
-        vars(arguments).get("cleanup", contextlib.ExitStack()).callback(tunnel.close)
+        arguments.cleanup.callback(tunnel.close)
         try:
             tunnel.connect(pods)
             by_name[only or f"{store.namespace}/{store.store}"] = tunnel.url

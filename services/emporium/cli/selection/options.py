@@ -17,8 +17,7 @@ from emporium.local.folder import default_root
 
 
 class _NotGiven(str):
-    """An empty default that can be distinguished from an explicitly empty argument. Earlier
-    releases used the empty string as the default."""
+    """An empty default that can be distinguished from an explicitly empty argument."""
 
     __slots__ = ()
 
@@ -60,7 +59,7 @@ def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[
     for name in names:
         details = table[name] | own.get(name, {})
         group.add_argument(*details.pop("short", ()), flag(name), **details)
-    parser.set_defaults(store_use=use, foreign_options={*KUBERNETES} - {*names})
+    parser.set_defaults(store_use=use)
 
 
 def add_routes(
@@ -132,16 +131,9 @@ def _addresses(text: str) -> list[str]:
     return text.split(",")
 
 
-def abbreviation_rank(action: argparse.Action) -> int:
-    """Rank an option that an abbreviation matches; the lowest rank wins. A command's own options
-    predate the store options, so `add-item --sto 5` must still mean `--stock`."""
-    return int(vars(action)["container"].title == TITLE) + (action.dest in KUBERNETES)
-
-
 def use_of(arguments: argparse.Namespace) -> Use:
-    """Return the `Use` that the command passed to `declare`. A default is returned if `arguments`
-    come from a third-party script that calls a command with its own parser."""
-    use: Use = vars(arguments).get("store_use", Use("manage"))
+    """Return the `Use` that the command passed to `declare`."""
+    use: Use = arguments.store_use
     return use
 
 
@@ -154,10 +146,7 @@ def given_urls(arguments: argparse.Namespace) -> list[str]:
 def is_remote(arguments: argparse.Namespace) -> bool:
     """Whether the store is at a URL or in a Kubernetes namespace. Raises CommandLineError if the
     store options are invalid or conflict."""
-    # Ignore the Kubernetes options that `declare` did not add. An external program's parser may
-    # define its own `--store`, for example, with another meaning.
-    foreign = vars(arguments).get("foreign_options", ())
-    given = {name: value for name, value in vars(arguments).items() if name not in foreign}
+    given = vars(arguments)
     for name in KUBERNETES:
         if (value := given.get(name)) is None:
             continue

@@ -9,19 +9,13 @@ from collections.abc import Iterator
 from http import HTTPStatus
 
 from emporium.cli.selection.connection import frontends_of, token_source
-from emporium.cli.selection.options import Use, declare, given_urls
+from emporium.cli.selection.options import given_urls
 from emporium.client.http_client import Client, StoreError
 from emporium.core.contracts.rules.text import RULE, is_text
 from emporium.core.ops.config.token_files import rejection_hint
 from emporium.local.errors import CommandLineError, LocalError
 
 DEADLINE_S = 10.0
-
-
-def add_store_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that `operator_of` reads to the parser of a third-party script. The
-    Kubernetes options are omitted, because that script may already define `-n`."""
-    declare(parser, Use("manage"), "data", "url", "ca_file", "token_file")
 
 
 def idempotency_key(text: str) -> str:

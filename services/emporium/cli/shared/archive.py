@@ -21,7 +21,7 @@ def while_up(launcher: Launcher, like: str, console: Console) -> AbstractContext
 
 def chooses_in_archive(arguments: argparse.Namespace) -> bool:
     """Whether `--until` or `--history` selects a point in an archive."""
-    return bool(getattr(arguments, "until", 0) or getattr(arguments, "history", ""))
+    return bool(arguments.until or arguments.history)
 
 
 def archive_of(folder: StoreFolder) -> str:

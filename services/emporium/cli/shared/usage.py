@@ -10,7 +10,6 @@ from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import Any, Final, NoReturn
 
-from emporium.cli.selection.options import abbreviation_rank
 from emporium.cli.shared.parser import CommandParser, did_you_mean
 
 SYNONYMS: Final = {
@@ -47,13 +46,6 @@ class UsageParser(CommandParser):
             words = [*(name for name in names if name != "help"), "--help"]
         self._words = words
         return super().parse_known_args(words, namespace)
-
-    def _get_option_tuples(self, option_string: str) -> list[Any]:
-        """Return the options that an abbreviation matches. A command's own options take precedence
-        over shared options such as `--store`."""
-        matches = super()._get_option_tuples(option_string)
-        best = min((abbreviation_rank(each[0]) for each in matches), default=0)
-        return [each for each in matches if abbreviation_rank(each[0]) == best]
 
     def error(self, message: str) -> NoReturn:
         """Print the usage and the error; exit code 2."""

@@ -10,7 +10,7 @@ from typing import Final
 from emporium.cli.selection import advice
 from emporium.cli.shared.console import Console
 from emporium.cli.status.table import ProcessReport
-from emporium.core.contracts.health.kinds import NEEDS_OPERATOR, SEEN_BY_FRONTENDS, SEVERITY
+from emporium.core.contracts.health.kinds import NEEDS_OPERATOR, SEEN_BY_FRONTENDS
 from emporium.core.contracts.health.processes import process_of
 from emporium.core.contracts.health.store_health import FrontendHealth, HealthProblem
 from emporium.core.contracts.health.verdict import diagnose
@@ -36,8 +36,7 @@ class StoreHealth:
     @property
     def failed(self) -> bool:
         """Whether the store cannot sell, or has a problem that needs an operator."""
-        severities = (each.severity or SEVERITY.get(each.kind) for each in self.problems)
-        return self.selling is False or any(each in NEEDS_OPERATOR for each in severities)
+        return self.selling is False or any(p.severity in NEEDS_OPERATOR for p in self.problems)
 
 
 def assess(
@@ -153,6 +152,6 @@ def show(console: Console, health: StoreHealth) -> None:
     for remedy in dict.fromkeys(each.remedy for each in health.problems):
         for each in health.problems:
             if each.remedy == remedy and each.kind != "cannot_sell":  # already printed above
-                console.line(f"  - {each.severity or 'problem'}: {each.text}")
+                console.line(f"  - {each.severity}: {each.text}")
         if remedy:
             console.line(f"    {remedy}", "bold")

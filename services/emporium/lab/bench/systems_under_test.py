@@ -29,7 +29,6 @@ from emporium.local.readiness import get_json
 GENERATOR = "emporium.lab.workload.generator"
 BARE = "emporium.lab.bench.baselines.bare_app"
 START_S = 15.0
-STOP_S = children.STOP_S
 TASK_S = 300.0  # the timeout of a load generator task
 LOOKUP = "/lookup?item_number=1"
 
@@ -151,11 +150,11 @@ class BackgroundBuyers:
     def end(self) -> dict[str, Any]:
         """Stop buying. Returns the times of the successes, and the failures. Raises LocalError."""
         try:
-            output, _ = self._process.communicate("stop\n", timeout=START_S + STOP_S)
+            output, _ = self._process.communicate("stop\n", timeout=START_S + children.STOP_S)
         except subprocess.TimeoutExpired:
             self.kill()
             raise LocalError(
-                f"the load generator did not stop within {START_S + STOP_S:g} s"
+                f"the load generator did not stop within {START_S + children.STOP_S:g} s"
             ) from None
         result: dict[str, Any] = json.loads(output)
         return result
@@ -170,10 +169,10 @@ class BackgroundBuyers:
 
 
 @contextmanager
-def bare_endpoint(threads: int = 16) -> Iterator[str]:
+def bare_endpoint() -> Iterator[str]:
     """Run a bare Flask endpoint under gunicorn. Yields its address. Raises LocalError."""
     port = free_base(HOST, (0,))
-    settings = environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS=str(threads))
+    settings = environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS="16")
     with children.running(
         [sys.executable, "-m", BARE], env=settings, stderr=subprocess.DEVNULL
     ) as process:

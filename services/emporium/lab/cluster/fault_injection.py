@@ -170,9 +170,7 @@ def main(arguments: Sequence[str]) -> int:
         pack(chosen.report, sys.stdout.buffer)
     elif chosen.verb == "next":
         request = queue.next(chosen.wait)
-        # Repeat `parameters` under its former name `about`, which older fault agents read (release
-        # c35b047).
-        print(json.dumps(asdict(request) | {"about": request.parameters} if request else {}))
+        print(json.dumps(asdict(request) if request else {}))
     else:
         try:
             queue.answer(chosen.id, json.loads(chosen.json))

@@ -6,8 +6,9 @@ import contextlib
 import threading
 from typing import Any
 
-from emporium.client.http_client import Order, OrderOutcome, PurchaseOutcome, Recorded, Refused
+from emporium.client.http_client import Order, Recorded, Refused
 from emporium.client.orders import BUY
+from emporium.client.outcomes import OrderOutcome, PurchaseOutcome
 from emporium.core.ops.random_ids import new_request_id
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.checkers.order_operations import operation

@@ -86,7 +86,6 @@ def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
     add("--list", action="store_true", help="list the scenarios and exit")
     add(
         "--fault-agent",
-        "--hands",  # the option's former name (release c35b047)
         type=_verbs,
         default=(),
         metavar="LIST",

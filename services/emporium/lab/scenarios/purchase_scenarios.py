@@ -9,7 +9,8 @@ import uuid
 from urllib.parse import quote
 
 from emporium.client.addresses import base_url
-from emporium.client.http_client import PurchaseOutcome, Recorded, Refused, StoreError
+from emporium.client.http_client import Recorded, Refused, StoreError
+from emporium.client.outcomes import PurchaseOutcome
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.scenarios import books, golden
@@ -19,8 +20,6 @@ from emporium.lab.workload.store import Store
 EVEN_READS = 12
 UNKNOWN_STOCK = -1
 CACHE_READY_S = 20.0
-TOPICS = books.TOPICS
-STOCKS = {book.item: book.stock for book in books.SEVEN.books}
 
 
 def _shelf(context: ScenarioContext) -> books.Shelf:
@@ -73,10 +72,12 @@ def search_twice(context: ScenarioContext) -> None:
     shelf = _shelf(context)
     marks = begin(context)
     store = context.store()
-    answers = [store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in TOPICS]
+    answers = [
+        store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in books.TOPICS
+    ]
     context.check("both searches of a topic agree", answers[:2] == answers[2:])
     counts = [len(answer.get("result", [])) for answer in answers[:2]]
-    expected = [sum(book.topic == topic for book in shelf.books) for topic in TOPICS]
+    expected = [sum(book.topic == topic for book in shelf.books) for topic in books.TOPICS]
     context.check("all books are found", counts == expected, f"{counts}")
     golden.compare(context, 1, marks, variant=shelf.golden)
 

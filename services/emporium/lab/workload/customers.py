@@ -20,8 +20,9 @@ from typing import Any
 
 from emporium.client import responses
 from emporium.client._paths import path_to
-from emporium.client.http_client import Client, HttpAnswer, StoreError
+from emporium.client.http_client import Client, StoreError
 from emporium.client.orders import BUY, SELL
+from emporium.client.responses import HttpAnswer
 from emporium.client.shops import read_answer, shop_of
 from emporium.core.ops.random_ids import new_request_id
 from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport, CustomerRequest

@@ -17,21 +17,13 @@ import msgspec
 import requests
 
 from emporium.client import connection_errors, responses
-from emporium.client._calls import Call
-from emporium.client._operations import Operations, run
+from emporium.client._calls import DEADLINE_S, Call
+from emporium.client._operations import Operations, ReadLevel, run
 from emporium.client._paths import path_to
-from emporium.client.http_client import (
-    DEADLINE_S,
-    Client,
-    HttpAnswer,
-    PurchaseOutcome,
-    ReadItem,
-    ReadLevel,
-    Recorded,
-    Refused,
-    StoreError,
-)
+from emporium.client.http_client import Client, ReadItem, Recorded, Refused, StoreError
 from emporium.client.orders import BUY, READ
+from emporium.client.outcomes import PurchaseOutcome
+from emporium.client.responses import HttpAnswer
 from emporium.lab.checkers import history, order_operations
 from emporium.lab.checkers.history import OK, Operation, Recorder
 
@@ -92,9 +84,7 @@ class Store(Client):
         self._record_purchase(outcome, invoked, item, quantity, side)
         return outcome
 
-    def buy_book(
-        self, item: str, request_id: str = "", deadline_s: float | None = None
-    ) -> PurchaseOutcome:
+    def buy_book(self, item: str, deadline_s: float | None = None) -> PurchaseOutcome:
         """Buy one book through the bookstore's `/buy`, with retries under one idempotency key."""
 
         def judge(answer: HttpAnswer, request_id: str) -> PurchaseOutcome | None:
@@ -108,7 +98,7 @@ class Store(Client):
 
         invoked = history.now_ns()
         path = path_to("/buy", item_number=item)
-        outcome = run(self._new_call().buy_at("GET", path, None, judge, request_id, deadline_s))
+        outcome = run(self._new_call().buy_at("GET", path, None, judge, "", deadline_s))
         self._record_purchase(outcome, invoked, item, 1, BUY)
         return outcome
 
@@ -122,20 +112,15 @@ class Store(Client):
             )
 
     def lookup(
-        self, item: str, read: ReadLevel | float = "linearizable", deadline_s: float | None = None
+        self, item: str, read: ReadLevel = "linearizable", deadline_s: float | None = None
     ) -> ReadItem:
         """Read an item, and record only the successful attempt in the history."""
-        # Older callers pass the deadline as the second argument (release c35b047).
-        if not isinstance(read, str):
-            return self.lookup(item, deadline_s=read)
         found = super().lookup(item, read, deadline_s)
         return self._record_read(found, msgspec.to_builtins(found))
 
-    def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
+    def lookup_book(self, item: str) -> ReadItem:
         """Read an item through the bookstore's `/lookup`. Raises the same errors as `lookup`."""
-        call = self._new_call()
-        call.limit(deadline_s)
-        body, cached = run(call.read(path_to("/lookup", item_number=item)))
+        body, cached = run(self._new_call().read(path_to("/lookup", item_number=item)))
         try:
             book = body["result"]
             number, title, topic = (str(book[name]) for name in ("item_number", "title", "type"))

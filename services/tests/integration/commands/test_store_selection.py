@@ -1,6 +1,5 @@
 """Commands choose their store. A fake kubectl presents a local store's processes as pods."""
 
-import argparse
 import base64
 import json
 import os
@@ -21,7 +20,6 @@ from emporium.admin.backup.pods import Pods
 from emporium.cli.main import build_parser, main
 from emporium.cli.selection import advice
 from emporium.cli.selection.release import running_pods
-from emporium.cli.selection.store_client import add_store_options, operator_of
 from emporium.cli.selection.tunnel import Tunnel
 from emporium.cli.up.settings import ignored_settings
 from emporium.core.ops.config import settings
@@ -286,15 +284,6 @@ def test_the_variable_replaces_data(store, run, monkeypatch):
     run("restore archive --if-exists")
 
 
-def test_a_program_keeps_its_own_options(store):
-    """It uses the released functions with its own parser."""
-    parser = argparse.ArgumentParser()
-    add_store_options(parser)
-    parser.add_argument("-n", "--namespace")
-    with operator_of(parser.parse_args(["-nown", f"--data={store.folder.root}"])) as client:
-        assert client.lookup("mug").price == 100
-
-
 def test_services_ignore_the_variable(store):
     """They inherit it from the user's shell."""
     environ = store.launcher.environment(store.launcher.plan.of("order")[0])
@@ -320,18 +309,3 @@ def test_advised_commands_accept_the_selection():
         for name in advice.ADVISED:
             text = advice.complete(f"`emporium {name}{operands.get(name, '')}`")
             assert parser.parse_args(text.strip("`").split()[1:]).namespace == "shop"
-
-
-@pytest.mark.parametrize(
-    ("line", "name"),
-    [
-        ("edit-item a --sto 1", "stock"),
-        ("switchover order --t 1", "to"),
-        ("status --c 1", "ca_file"),
-        ("logs -n 1", "lines"),
-    ],
-)
-def test_released_abbreviations_keep_their_meaning(line, name):
-    """Although a store option begins with the same letters."""
-    words = line.split()
-    assert str(vars(build_parser(words[0]).parse_args(words))[name]) == "1"

@@ -44,7 +44,7 @@ class Moment:
         if name == "emporium.cli.main":
             os.kill(os.getpid(), signal.SIGINT)
 from emporium.__main__ import main
-sys.meta_path.insert(0, Moment())  # ahead of the hook for released names
+sys.meta_path.insert(0, Moment())
 sys.exit(main())
 """
 

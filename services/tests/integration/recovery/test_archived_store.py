@@ -411,7 +411,7 @@ def test_a_missing_volume_is_not_replaced_by_the_disk_below(tmp_path):
     assert "Warning" not in archived_once(shop.read, mount, state)
 
 
-@pytest.mark.parametrize("silent_ms", [None, 0, program.OUTAGE_MS])
+@pytest.mark.parametrize("silent_ms", [0, program.OUTAGE_MS])
 def test_a_failing_archiver_is_ready_only_if_no_other_works(tmp_path, silent_ms):
     """So a rollout keeps the working archivers, but does not wait for an outage to end."""
     shop, state = Shop(), tmp_path / "state"

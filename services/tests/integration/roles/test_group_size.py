@@ -10,8 +10,9 @@ from typing import Self
 import pytest
 
 from emporium.admin.inspect.verify import compare_running
-from emporium.client.http_client import PurchaseOutcome, Recorded
+from emporium.client.http_client import Recorded
 from emporium.client.orders import Order
+from emporium.client.outcomes import PurchaseOutcome
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.lab.workload.store import Store

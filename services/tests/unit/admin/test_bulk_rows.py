@@ -8,7 +8,7 @@ import pytest
 
 from emporium.admin.backup.store_backup import restore
 from emporium.admin.inspect import order_history
-from emporium.admin.inspect.tables import table_of
+from emporium.admin.inspect.tables import export
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.contracts.messages.shop_requests import SettleOrder
 from emporium.core.ledger.row_pages import records_of, rows_for_new_group
@@ -35,8 +35,10 @@ def test_export_omits_a_sale_that_a_later_event_cancelled(sales, tmp_path, monke
     history.apply(history.submit(SettleOrder(key("cancel"), 1, "cancelled")))
     history.buy("event")
     write_disks(folder, {"order-0": history.order})
-    _, texts = table_of(folder, "order-0", find_edition("bookstore"))
-    numbers = [int(line.partition(",")[0]) for line in "".join(texts).splitlines()[1:]]
+    edition, target = find_edition("bookstore"), tmp_path / "export"
+    export(folder, ["order-0"], edition, target, lambda _: None)
+    text = (target / "order0" / edition.orders_table.file).read_text()
+    numbers = [int(line.partition(",")[0]) for line in text.splitlines()[1:]]
     assert numbers == list(range(2, sales + 2))
 
 

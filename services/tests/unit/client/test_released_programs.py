@@ -1,9 +1,8 @@
-"""Subclasses and pickles that were made for earlier releases of the client."""
+"""Users' subclasses, mocks and stored pickles of the client."""
 
 import asyncio
 import dataclasses
 import pickle
-import socket
 import subprocess
 import sys
 from unittest import mock
@@ -12,12 +11,9 @@ import pytest
 from werkzeug import Response
 
 import emporium
-from emporium.client import http_session
 from emporium.client._transports.blocking_transport import BlockingTransport
-from emporium.client.addresses import request_options
 from emporium_tools.releases import checkout
 from tests.support.fakes.gateway import forward, gateway, respond
-from tests.support.sampling import sampled
 
 PICKLER = """
 import dataclasses, os, pickle, sys
@@ -29,18 +25,26 @@ pickle.dump([(each(**fields), fields) for each, fields in names.items()], sys.st
 """
 
 
-@pytest.mark.parametrize(
-    "release", sampled(["583c7883", "a25a3e3a", "b93e8d8", "5ca4d97d", "5968580d", "92a41824"], 3)
-)
-def test_a_pickled_record_gets_the_defaults_of_later_fields(release):
+def test_the_pickles_of_the_previous_release_load():
     """Each value is the name of its field, so a field that has moved is noticed too."""
-    source = checkout(release) / "services"
+    source = checkout("7f5e88bf") / "services"
     pickled = subprocess.check_output([sys.executable, "-c", PICKLER], cwd=source)
     records = pickle.loads(pickled)  # noqa: S301
     assert records
     for record, names in records:
         expected = type(record)(**{name: name for name in names})
         assert dataclasses.asdict(record) == dataclasses.asdict(expected)
+
+
+def test_a_pickled_record_gets_the_defaults_of_later_fields():
+    """Release 0.2.0 wrote this pickle."""
+    pickled = (
+        b"\x80\x02cemporium.client.outcomes\nRefused\nq\x00)\x81q\x01]q"
+        b"\x02(X\x07\x00\x00\x00the-keyq\x03X\x0c\x00\x00\x00out_of_stockq\x04X\x00\x00\x00\x00q\x05Nh"
+        b"\x05K\x03NNX\x04\x00\x00\x00heldq\x06eb."
+    )
+    expected = emporium.Refused("the-key", "out_of_stock", available=3, state="held")
+    assert dataclasses.asdict(pickle.loads(pickled)) == dataclasses.asdict(expected)  # noqa: S301
 
 
 class Watching(emporium.Client):
@@ -83,18 +87,6 @@ def test_an_overridden_failover_keeps_the_deadline_of_its_call(monkeypatch):
     ):
         assert isinstance(client.buy("1", deadline_s=30), emporium.Unknown)
         assert client.statuses == (503,)
-
-
-def test_closing_an_abortable_session_ends_its_request():
-    """The session is usable again afterwards."""
-    session, options = http_session.AbortableSession(), request_options(direct=True)
-    with socket.create_server(("127.0.0.1", 0)) as silent, gateway(respond(200)) as good:
-        pending = session.start("GET", f"http://127.0.0.1:{silent.getsockname()[1]}", **options)
-        with silent.accept()[0]:
-            session.close()
-            assert isinstance(pending.exception(), OSError)
-        assert session.start("GET", f"http://{good}", **options).result().ok
-        session.close()
 
 
 def test_a_mock_of_session_request_sees_the_order():

@@ -87,7 +87,6 @@ def test_the_commands_of_the_agent(tmp_path: Path, capfdbinary: Any) -> None:
         queue.ask(fault_injection.THAW, {"pod": "catalog-0"}, 0.0)
     assert fault_injection.main(["--report", str(tmp_path), "next"]) == 0
     request = json.loads(capfdbinary.readouterr().out)
-    assert request.pop("about") == request["parameters"]
     assert request == {"id": 1, "verb": "thaw", "parameters": {"pod": "catalog-0"}}
     assert fault_injection.main(["--report", str(tmp_path), "answer", "2", '{"ok": true}']) == 2
     packed = io.BytesIO()

@@ -9,7 +9,13 @@ import pytest
 
 from emporium.lab.cluster.port import FaultInjectionError, MemberStatus
 from emporium.lab.report.results import PASSED
-from emporium.lab.scenarios import cluster_scenarios, purchase_scenarios, runner, timed_faults
+from emporium.lab.scenarios import (
+    books,
+    cluster_scenarios,
+    purchase_scenarios,
+    runner,
+    timed_faults,
+)
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.fakes.fake_replicas import Process, ReplicatedStore
 from tests.support.fakes.fake_server import json_response
@@ -167,7 +173,7 @@ def test_a_replica_that_refuses_is_read_again(
     with FakeCluster.open() as cluster:
         context = context_of(cluster, tmp_path)
         store = context.store()
-        for stock in (purchase_scenarios.STOCKS["1"], 99):
+        for stock in (books.SEVEN.books[0].stock, 99):
             purchase_scenarios.check_stock_everywhere(context, store, "1", stock)
         store.close()
     right, wrong = context.result.checks
@@ -184,7 +190,7 @@ def test_a_fresh_store_may_have_no_leader_for_a_moment(
         options = dataclasses.replace(QUICK, settle_s=20)
         (result,) = runner.run(cluster, ["1"], tmp_path, lambda _line: None, options).results
     assert result.verdict == PASSED, result
-    assert len(changes) == 1 + len(purchase_scenarios.STOCKS)
+    assert len(changes) == 1 + len(books.SEVEN.books)
 
 
 def test_a_token_is_tried_again_at_a_busy_replica(

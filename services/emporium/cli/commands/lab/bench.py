@@ -144,7 +144,7 @@ class _Run:
         self._values(name, https.measure(self._progress, quick=self._quick))
 
     def archive(self, name: str) -> None:
-        target = getattr(self._arguments, "archive", "")
+        target = self._arguments.archive
         self._values(name, archiving.measure(self._progress, quick=self._quick, target=target))
 
     def rush(self, name: str) -> None:
@@ -340,14 +340,13 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
 
 def _rush_size(arguments: argparse.Namespace) -> Size:
     size = rush.QUICK if arguments.quick else rush.FULL
-    look_first = getattr(arguments, "look_first", False)
-    buyers = size.buyers * (rush.LOOK_FIRST_FACTOR if look_first else 1)
+    buyers = size.buyers * (rush.LOOK_FIRST_FACTOR if arguments.look_first else 1)
     return dataclasses.replace(
         size,
-        buyers=getattr(arguments, "buyers", None) or buyers,
-        types=getattr(arguments, "ticket_types", 1),
-        dashboards=getattr(arguments, "dashboards", 0),
-        look_first=look_first,
+        buyers=arguments.buyers or buyers,
+        types=arguments.ticket_types,
+        dashboards=arguments.dashboards,
+        look_first=arguments.look_first,
     )
 
 

@@ -122,7 +122,7 @@ def _change_voters(arguments: argparse.Namespace, console: Console, *, voter: bo
         except VoterChangeError as error:
             message = f"the {role} membership change did not complete: {error}"
             raise LocalError(message, status_hint(error.status, arguments)) from None
-    elif vars(arguments).get("token_file"):
+    elif arguments.token_file:
         raise CommandLineError("--token-file needs --url or --namespace in this command")
     else:
         become_owner(folder_of(arguments))

@@ -98,8 +98,8 @@ def run_pull(arguments: argparse.Namespace, console: Console) -> int:
 
 def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
     """Copy a backup out of its volume and check it, or list the backups."""
-    name = getattr(arguments, "name", None)
-    if getattr(arguments, "list", False):
+    name = arguments.name
+    if arguments.list:
         if name is not None:
             raise CommandLineError("--list and --name cannot be combined")
         for line in _pods(arguments, console).backups():

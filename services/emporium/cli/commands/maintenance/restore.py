@@ -74,7 +74,7 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
                 "it can be omitted only if orders are missing, and the last run had --archive",
             )
     source = str(arguments.file)
-    if getattr(arguments, "if_exists", False):
+    if arguments.if_exists:
         if os.path.isfile(source):  # noqa: PTH113 - it never raises
             raise CommandLineError(
                 f"--if-exists needs an archive's s3:// URL or directory, not {source}"
@@ -106,8 +106,7 @@ def _lacks_orders(archive: str, folder: StoreFolder, console: Console) -> bool:
 
 def _confirm(folder: StoreFolder, backup: StoreBackup, console: Console, *, yes: bool) -> None:
     """Show what the restore would add to an existing store, and ask before it adds or discards
-    changes. A script needs --yes only to discard changes, because scripts for earlier releases add
-    them without it."""
+    changes. A script needs --yes only to discard changes."""
     if added := added_by(folder, backup):
         console.line(f"The restore adds to the store in {folder.root}: {added.extent}")
         for line in added.items:

@@ -62,7 +62,7 @@ def _check_backup(file: str, console: Console) -> list[Finding]:
 
 def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[Finding]]:
     """Check the store, backup or archive. Returns a sentence that names it, and the findings."""
-    file, target = getattr(arguments, "file", None), getattr(arguments, "archive", None)
+    file, target = arguments.file, arguments.archive
     if file is not None and (arguments.data or target is not None):
         raise CommandLineError("FILE cannot be combined with --data or --archive")
     if target is not None:

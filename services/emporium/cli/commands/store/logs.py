@@ -51,13 +51,13 @@ def register(commands: Commands) -> None:
 def show_logs(arguments: argparse.Namespace, console: Console) -> int:
     """Print the end of each log file, even if the store has stopped. With `--follow`, keep printing
     new lines."""
-    if vars(arguments).get("audit"):
+    if arguments.audit:
         release = release_of(arguments)
         if arguments.names and not release:
             named = _log_files(folder_of(arguments), arguments.names)
             arguments.names = [path.stem for path in named]
         return audit.show(arguments, release, console)
-    if vars(arguments).get("namespace"):
+    if arguments.namespace:
         raise CommandLineError("--namespace requires --audit; use `kubectl logs` for other lines")
     paths = _log_files(folder_of(arguments), arguments.names)
     width = max(len(path.stem) for path in paths)

@@ -80,11 +80,6 @@ class Evaluation:
     lifetimes: tuple[CopyLifetime, ...]
 
     @property
-    def unit_ms(self) -> float:
-        """The bare endpoint's latency with the fewest clients."""
-        return self.bare_ms[min(self.clients)]
-
-    @property
     def modes(self) -> tuple[str, ...]:
         """The cache modes that were measured."""
         return tuple(dict.fromkeys(cell.mode for cell in self.cells))

@@ -165,7 +165,7 @@ def _when_ready(folder: StoreFolder, process: subprocess.Popen[bytes]) -> LocalC
                 return cluster
         return None
 
-    error = LocalError("the store did not start", "use a working commit from release 0.4.0 on")
+    error = LocalError("the store did not start", "use a working commit from release 0.7.0 on")
     return wait_until(cluster_if_ready, READY_S, error, process)
 
 
@@ -208,13 +208,11 @@ def _counts(roles: dict[int, str], directory: Path) -> Counter[tuple[str, str]]:
 
 
 def file_label(file: str) -> str:
-    """Shorten the path of a source file. Emporium's own files become PACKAGE/FILE, without roots,
-    subpackages and leading underscores, because those differ between the compared commits."""
+    """Shorten the path of a source file. Emporium's own files keep their path in the package,
+    without the underscore that the roots of 0.7.0 have."""
     found = re.fullmatch(r".*/(emporium|site-packages|python3\.\d+)/(.*)", file)
     if not found:
         return file
     if found[1] != "emporium":
         return found[2]
-    below_root = re.sub(r"^_(roles|core|tools)/", "", found[2])
-    *packages, name = (re.sub(r"^_(?!_)", "", part) for part in below_root.split("/"))
-    return "/".join([*packages[:1], name])
+    return re.sub(r"^_(tools/|(?=[a-z]+/))", "", found[2])

@@ -10,28 +10,16 @@ PYTHON = "/src/emporium/.venv/lib/python3.11"
 
 
 @pytest.mark.parametrize(
-    ("released", "current", "label"),
+    ("released", "current"),
     [
-        ("node/driver.py", "core/node/driver.py", "node/driver.py"),
-        (
-            "catalog/_orders/sale_rule.py",
-            "roles/catalog/orders/sale_rule.py",
-            "catalog/sale_rule.py",
-        ),
-        ("lab/bench/_https.py", "lab/bench/load/https.py", "lab/https.py"),
-        (
-            "replication/election.py",
-            "core/replication/election/election.py",
-            "replication/election.py",
-        ),
-        ("_testing/plugin.py", "testing/plugin.py", "testing/plugin.py"),
-        ("cli/__init__.py", "cli/__init__.py", "cli/__init__.py"),
-        ("client/addresses.py", "client/addresses.py", "client/addresses.py"),
-        ("__main__.py", "__main__.py", "__main__.py"),
+        ("_core/node/driver.py", "core/node/driver.py"),
+        ("_roles/catalog/orders/sale_rule.py", "roles/catalog/orders/sale_rule.py"),
+        ("_tools/local/ports.py", "local/ports.py"),
+        ("__main__.py", "__main__.py"),
     ],
 )
-def test_a_module_has_the_same_label_in_both_package_layouts(released, current, label):
-    assert file_label(f"{COMMIT}/{released}") == file_label(f"{CHECKOUT}/{current}") == label
+def test_a_module_has_the_same_label_as_in_the_previous_release(released, current):
+    assert file_label(f"{COMMIT}/{released}") == file_label(f"{CHECKOUT}/{current}") == current
 
 
 @pytest.mark.parametrize(

@@ -169,7 +169,6 @@ def test_the_document_has_the_terminals_milliseconds(
     assert latency.findall(capsys.readouterr().out) == latency.findall(text)
     slower = document(replace(evaluation, bare_ms={1: 5.0, 9: 7.0}), "images", None)
     assert slower == text.replace("| 2.000 | 4.000 |", "| 5.000 | 7.000 |")
-    assert evaluation.unit_ms == 2.0
 
 
 def test_a_store_without_a_cache_has_no_invalidation_section(evaluation: Evaluation) -> None:

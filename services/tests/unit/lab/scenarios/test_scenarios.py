@@ -204,7 +204,7 @@ def test_a_named_scenario_that_cannot_run_fails(
 
 
 def test_a_range_skips_the_scenarios_of_another_edition(tmp_path: Path) -> None:
-    """Released jobs pass such ranges to any store. A range that leaves nothing to run fails."""
+    """Jobs pass such ranges to any store. A range that leaves nothing to run fails."""
     with FakeCluster.open("", "stocks") as cluster:
         report = runner.run(cluster, ["3-4", "4"], tmp_path, lambda _line: None, QUICK, strict=True)
         empty = runner.run(cluster, ["3-4"], tmp_path, lambda _line: None, QUICK, strict=True)

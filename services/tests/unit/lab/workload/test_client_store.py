@@ -14,14 +14,8 @@ import pytest
 
 import emporium
 from emporium.client._calls import Call
-from emporium.client.http_client import (
-    Client,
-    HttpAnswer,
-    NoAnswerError,
-    Recorded,
-    Refused,
-    Unknown,
-)
+from emporium.client.http_client import Client, NoAnswerError, Recorded, Refused, Unknown
+from emporium.client.responses import HttpAnswer
 
 OPEN: dict[str, Any] = {"definite": False, "scope": "this request"}
 DEFINITE: dict[str, Any] = {"definite": True, "scope": "this request"}

@@ -11,7 +11,8 @@ import pytest
 from emporium.cli.commands.lab.client import run_client
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
-from emporium.client.http_client import HttpAnswer, StoreError
+from emporium.client.http_client import StoreError
+from emporium.client.responses import HttpAnswer
 from emporium.client.shops import read_answer
 from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport
 from emporium.lab.workload import customers

@@ -1,8 +1,6 @@
 """The fast load generator against a scripted HTTP server."""
 
-import json
 import socket
-import subprocess
 import sys
 import threading
 from contextlib import closing
@@ -11,7 +9,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.lab.bench.systems_under_test import environment
 from emporium.lab.workload import event_loop, generator
 from emporium.lab.workload.connection import LoadConnection, parse
 from tests.support.waiting import eventually
@@ -150,19 +147,3 @@ def test_cycle_counts_cache_hits(server):
     found = generator.Cycle(server.task | {"rounds": 2}).run()
     assert found["copies"] == {"hit": 2, "after": 1}
     assert [len(each) for each in found["latencies_ms"].values()] == [2, 2, 2]
-
-
-@pytest.mark.parametrize(
-    ("module", "options", "fields"),
-    [
-        ("generator", {"mode": "measure"}, {"timings", "failed"}),
-        ("many_clients", {}, {"cpu", "statuses"}),
-    ],
-)
-def test_released_programs_keep_their_json(server, module, options, fields):
-    """A long Retry-After does not extend the run."""
-    server.script = iter([COME_BACK_LATER])
-    task = json.dumps(server.task | options | {"seconds": 0.05, "warm": 0})
-    command = [sys.executable, "-m", f"emporium.bench.{module}"]
-    output = subprocess.check_output(command, input=task, text=True, env=environment())
-    assert set(json.loads(output)) == {"seconds", "latencies_ms", *fields}
