@@ -54,26 +54,26 @@ def expect_disabled(send):
         assert call(send, request, 409, body)["type"].endswith("feature-not-enabled")
 
 
-def use_everything(send, hold=REFERENCED_HOLD):
+def use_everything(send):
     """Create two items and an order in each state. Returns the number of the open hold."""
     items = [{"item": name, "price": 5, "stock": 10} for name in ("ticket", "poster")]
     call(send, "POST /v1/items", 201, {"items": items})
     call(send, "PATCH /v1/items/ticket", body={"limit_per_customer": 4, "title": "Front row"})
     assert [each["item"] for each in call(send, "GET /v1/items?q=front")["items"]] == ["ticket"]
-    number = call(send, "POST /v1/orders", 201, hold | {"hold_seconds": 1})["number"]
+    number = call(send, "POST /v1/orders", 201, REFERENCED_HOLD | {"hold_seconds": 1})["number"]
     eventually(lambda: call(send, f"GET /v1/orders/{number}")["state"] == "expired", "the expiry")
     for action in ("cancel", "confirm"):
-        number = call(send, "POST /v1/orders", 201, hold)["number"]
+        number = call(send, "POST /v1/orders", 201, REFERENCED_HOLD)["number"]
         call(send, f"POST /v1/orders/{number}/{action}", body={})
-    return call(send, "POST /v1/orders", 201, hold, "the-key-of-the-open-hold")["number"]
+    return call(send, "POST /v1/orders", 201, REFERENCED_HOLD, "the-key-of-the-open-hold")["number"]
 
 
-def expect_everything_kept(send, hold=REFERENCED_HOLD):
+def expect_everything_kept(send):
     """The store has what `use_everything` left."""
     orders = call(send, f"GET /v1/orders?customer={CUSTOMER}")["orders"]
     assert [each["state"] for each in orders] == ["expired", "cancelled", "confirmed", "held"]
-    assert {each.get("reference") for each in orders} == {hold.get("reference")}
-    retried = call(send, "POST /v1/orders", 200, hold, "the-key-of-the-open-hold")
+    assert {each.get("reference") for each in orders} == {REFERENCED_HOLD["reference"]}
+    retried = call(send, "POST /v1/orders", 200, REFERENCED_HOLD, "the-key-of-the-open-hold")
     assert retried.items() >= orders[-1].items()
     assert call(send, "POST /v1/orders", 409, HOLD)["type"].endswith("customer-limit")
     ticket = call(send, "GET /v1/items/ticket?read=linearizable")

@@ -1,9 +1,6 @@
 """A private store: every route of every role, and the commands."""
 
 import json
-import os
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 
@@ -19,9 +16,9 @@ from emporium.core.http.web.feeds import LOOKING_MS
 from emporium.core.ops.config.token_files import archive_token
 from emporium.editions import find_edition
 from emporium.lab.cluster.local import LocalCluster
-from emporium.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder, read_json
 from emporium.local.launcher import Launcher
-from emporium_tools.releases import checkout
+from emporium.local.private_format import PRIVATE_FORMAT
 from tests.integration.security.test_access import CART, CART_KEY, COUNTS, POLICIES, routes_of, send
 from tests.support.processes.up_process import Up, config_text
 from tests.support.store_journals import logs_with, write_store
@@ -133,31 +130,21 @@ def test_a_revocation_ends_a_cluster_stream(shop, run):
         assert stream.result(LOOKING_MS / 2_000).status_code == 200
 
 
-@pytest.mark.slow
-def test_the_previous_release_refuses_a_private_store(tmp_path):
-    """It does not know the setting, so it would serve the data to anyone."""
-    source = checkout("5ca4d97d") / "services"
+def test_a_private_store_has_a_format_that_old_releases_reject(tmp_path):
+    """They do not know the setting, so they would serve the data to anyone."""
 
-    def old(*words):
-        command = [sys.executable, "-m", "emporium", *map(str, words)]
-        environ = os.environ | {"PYTHONPATH": str(source)}
-        return subprocess.run(
-            command, cwd=source, env=environ, capture_output=True, text=True, check=False
-        )
-
-    def refuses(root):
-        """The invalid option stops a start that has accepted the file."""
-        return "settings.json" in old("up", "--data", root, "--purchase-rate=x").stderr
+    def is_fenced(name):
+        return read_json(StoreFolder(tmp_path / name).settings_file)["format"] == PRIVATE_FORMAT
 
     folder, backup = StoreFolder(tmp_path / "store"), tmp_path / "backup"
     write_store(folder, logs_with(3))
     record_settings(folder, {"PRIVATE": "true"})
     assert main(["backup", str(backup), f"--data={folder.root}"]) == 0
     assert main(["restore", str(backup), f"--data={tmp_path / 'new'}"]) == 0
-    assert old("restore", backup, "--data", tmp_path / "old").returncode == 0
-    assert all(refuses(tmp_path / name) for name in ("store", "new", "old"))
+    assert is_fenced("store") and is_fenced("new")
+    assert json.dumps(PRIVATE_FORMAT).encode() in backup.read_bytes()
     record_settings(folder, {"PRIVATE": "false"})
-    assert not refuses(folder.root)
+    assert not is_fenced("store")
 
 
 @pytest.mark.slow

@@ -1,10 +1,7 @@
 """Items, carts and holds over HTTP on real stores. Every body is checked against OpenAPI."""
 
 import csv
-import os
 import re
-import subprocess
-import sys
 import uuid
 from datetime import UTC, datetime
 from functools import partial
@@ -14,11 +11,7 @@ import requests
 from jsonschema import Draft202012Validator
 
 from emporium import Client, RejectedError
-from emporium.lab.cluster.local import LocalCluster, temporary_plan
-from emporium.local.folder import StoreFolder
-from emporium.local.launcher import SERVE, Launcher
-from emporium.local.readiness import wait_until_answers
-from emporium_tools.releases import checkout
+from emporium.lab.cluster.local import LocalCluster
 from tests.support import contract
 from tests.support.waiting import eventually
 
@@ -314,70 +307,6 @@ def test_a_plain_purchase_stays_readable_without_the_catalog():
         assert api(200, "GET orders/1?read=local") == order
         del order["state"]
         assert api(200, "GET orders/1") == order
-
-
-RELEASED_CLIENT = """
-import sys
-from emporium import Client
-from emporium.cli.main import main
-url, token, number, data = sys.argv[1:]
-assert Client([url], token=token).orders()[-1].number == int(number)
-assert Client([url]).order(int(number)).quantity == 2
-assert main(["orders", "--data", data]) == main(["items", "--data", data]) == 0
-"""
-
-
-@pytest.mark.slow
-def test_the_released_sdk_and_cli_read_carts(api):
-    """They index `item`, `quantity`, `price` and `request_id` in every order."""
-    order = api(201, "POST orders", {"lines": [line(api.item()), line(api.item())]})
-    source = checkout("b93e8d8") / "services"
-    arguments = (api.url, api.cluster.operator_token(), order["number"], api.cluster.folder.root)
-    subprocess.check_output(
-        [sys.executable, "-c", RELEASED_CLIENT, *map(str, arguments)],
-        cwd=source,
-        env={**os.environ, "PYTHONPATH": str(source)},
-        timeout=120,
-    )
-
-
-@pytest.mark.slow
-def test_released_replicas_serve_existing_requests_and_reject_new_ones(tmp_path):
-    """Only the frontend runs this code, as during a rolling upgrade."""
-    unknown = ("-u", "EMPORIUM_SELL_TOKEN_FILE", "-u", "EMPORIUM_READ_TOKEN_FILE")
-    released = ("env", *unknown, f"PYTHONPATH={checkout('b93e8d8') / 'services'}", *SERVE)
-    plan = temporary_plan(COUNTS, cache_mode="off", settings=PATIENT)
-    launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released)
-    try:
-        launcher.prepare()
-        launcher.start_all(fork=True)
-        cluster = LocalCluster(launcher)
-        cluster.kill("frontend-0")
-        launcher.command = SERVE
-        cluster.start("frontend-0")
-        wait_until_answers(launcher, 60)
-        api, key = Api(cluster), unique()
-        order = api(201, "POST orders", line("1"), key=key)
-        assert api(200, "POST orders", line("1"), key=key) == api(200, "GET orders/1") == order
-        assert api(200, "GET orders")["orders"] == api(200, "GET ledger")["orders"] == [order]
-        includes(api(200, "PATCH items/1", {"price": 7}), price=7, held=0)
-        for route, body in (
-            ("POST orders", {"lines": [line("1")]}),
-            ("POST orders/1/cancel", None),
-            ("POST orders/1/cancel", {"if_state": "held"}),
-            ("POST orders", line("1", replaces=1)),
-            ("PATCH items/1", {"uses": {"2": 1}}),
-            ("PATCH items/1", {"title": "New"}),
-            ("GET items?q=a", None),
-            ("GET orders?customer=a", None),
-        ):
-            includes(api(409, route, body), type="urn:emporium:problem:feature-not-enabled")
-        cluster.kill("catalog-0")
-        assert api(200, "GET orders/1?read=local") == order
-        del order["state"]
-        assert api(200, "GET orders/1") == order
-    finally:
-        launcher.stop(grace_s=0)
 
 
 def test_sales_are_reported_with_the_items_that_they_use(api):

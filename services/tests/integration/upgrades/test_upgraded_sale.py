@@ -12,6 +12,7 @@ import requests
 
 from emporium import Client
 from emporium.lab.cluster.local import LocalCluster
+from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium.roles.frontend.api.bodies.fields import MOST_ORDERS
 from emporium_tools.releases import checkout
@@ -22,7 +23,7 @@ from tests.support.processes.ticket_shop import (
     kill_leader,
     seats_over_time,
 )
-from tests.support.processes.up_process import Up, config_text
+from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 from tests.unit.editions.test_workbooks import xlsx
 
@@ -41,11 +42,13 @@ SHEET = [
 
 
 @contextmanager
-def running(directory, *through):
+def running(directory, *words, through=()):
     """`emporium up`, and the operator's client."""
     data, config = directory / "data", directory / "config"
     config.write_text(config_text({"frontend": 1, "catalog": 3, "order": 3}))
-    up = Up("--edition", "shop", "--config", str(config), "--data", str(data), through=through)
+    up = Up(
+        "--edition", "shop", "--config", str(config), "--data", str(data), *words, through=through
+    )
     try:
         up.ready()
         cluster = LocalCluster.running(StoreFolder(data))
@@ -60,10 +63,11 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     """The hall fills exactly, although a ticket type was sold without its `uses`."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     release = ("env", "PYTHONSAFEPATH=1", f"PYTHONPATH={checkout('5968580d') / 'services'}")
-    with running(tmp_path, *release) as (_, store):
+    with running(tmp_path, "--no-deprecated-metrics", through=release) as (cluster, store):
         assert store.get("/v1/cluster/upgrade")["supported_feature_level"] == 5
         store.create_item("rehearsal", price=100, stock=1)
         store.cancel(store.place_order({"rehearsal": 1}).number)
+        stop_for_upgrade(cluster)
     workbook = xlsx(tmp_path / "items.xlsx", SHEET, merged=("E2:E4", "F2:F4", "G2:G4"))
 
     def staff(*words):
@@ -107,6 +111,21 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
         for item in (*TYPES, "vip"):
             assert shop.checkout("unlucky", item, **{item: 1}) == "out_of_stock"
         check_totals(store, shop)
+
+
+def stop_for_upgrade(cluster):
+    """The store is too old for a rolling upgrade, so only `down` stops or starts a process."""
+    launcher, data = cluster.launcher, f"--data={cluster.folder.root}"
+    cluster.kill("order-2")
+    cluster.pause("catalog-2")
+    before = launcher.alive_names(), launcher.keys(), launcher.plan
+    for command in ("restart frontend", "start order-2", "group add catalog 3"):
+        error = run_apart(*command.split(), data, code=1)
+        assert all(each in error for each in ("frontend-0", "catalog-2", "emporium down", "0.7.0"))
+    launcher.read_plan()
+    assert (launcher.alive_names(), launcher.keys(), launcher.plan) == before
+    run_here("down", data)
+    assert not any(map(processes.alive, before[1].values()))
 
 
 def buy(shop, customer, **cart):

@@ -36,7 +36,7 @@ def test_export_omits_a_sale_that_a_later_event_cancelled(sales, tmp_path, monke
     history.buy("event")
     write_disks(folder, {"order-0": history.order})
     edition, target = find_edition("bookstore"), tmp_path / "export"
-    export(folder, ["order-0"], edition, target, lambda _: None)
+    list(export(folder, ["order-0"], edition, target, lambda _: None))
     text = (target / "order0" / edition.orders_table.file).read_text()
     numbers = [int(line.partition(",")[0]) for line in text.splitlines()[1:]]
     assert numbers == list(range(2, sales + 2))

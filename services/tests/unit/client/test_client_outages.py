@@ -151,14 +151,3 @@ def test_a_follower_resolves_the_end_once():
     with serve(frontend) as url, Client(url) as client:
         assert next(client.events("end", follow=True)).id == "a"
     assert asked == ["end", *["cursor"] * 4]
-
-
-def test_a_frontend_that_does_not_know_the_end_stops_a_follower():
-    """The error asks for an upgrade."""
-    problem = {"type": "urn:emporium:problem:bad-request", "status": 400, "field": "after"}
-    with (
-        gateway(respond(400, problem)) as url,
-        Client(url) as client,
-        pytest.raises(StoreError, match="upgrade"),
-    ):
-        next(client.events("end", follow=True))

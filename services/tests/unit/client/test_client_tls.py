@@ -193,16 +193,13 @@ def ask(source):
     return str(raised.value)
 
 
-@pytest.mark.parametrize(
-    ("https", "needs", "then"),
-    [(False, "operator", ["secret"]), (False, "archive", []), (True, "operator", [])],
-)
-def test_only_a_catalog_of_0_3_gets_the_operator_token(serve, ours, https, needs, then):
-    """Any other catalog gets only the archive token, even if it rejects it."""
-    server = serve(https and ours, 401, 503, detail=f"this route requires the {needs} token")
+@pytest.mark.parametrize("https", [False, True])
+def test_the_archiver_never_sends_the_operator_token(serve, ours, https):
+    """A catalog gets only the archive token, even if it rejects it."""
+    server = serve(https and ours, 401, 503, detail="this route requires the operator token")
     ports = PublicPorts(str(ours.ca) if https else "")
     ask(CatalogLeader(lambda: [server.address], lambda: "secret", ports=ports))
-    assert server.tokens == [archive_token("secret"), *then]
+    assert server.tokens == [archive_token("secret")]
 
 
 @pytest.mark.parametrize(("detail", "connections"), [("stay", 1), ("hang up", 3)])

@@ -1,0 +1,39 @@
+"""The program that backs up a pod, whose package may be of another release."""
+
+import io
+import subprocess
+import sys
+
+from emporium.admin.backup import in_pod, pods
+from emporium.core.ops import files
+from emporium.core.storage.backup import read_journal
+from emporium.core.storage.decimals_file import DECIMALS_FILE
+from emporium.core.storage.journal_failures import POISONED
+from emporium.core.storage.private_file import PRIVATE_FILE
+from emporium.core.storage.proofs_file import PROOFS
+from emporium.local.folder import StoreFolder
+from tests.support.store_journals import logs_with, write_store
+
+
+def test_a_journal_is_copied_without_the_package(tmp_path):
+    """Python runs without site-packages, PYTHONPATH and the working directory."""
+    folder = StoreFolder(tmp_path / "store")
+    write_store(folder, logs_with(3))
+    replica = folder.replica("catalog-0")
+    for command in ("copy", "backup"):
+        archive = subprocess.check_output(
+            [sys.executable, "-I", "-S", "-c", pods.in_pod_source(), command],
+            env={"EMPORIUM_DATA_DIR": str(replica)},
+        )
+        pods.unpack("catalog-0", io.BytesIO(archive), tmp_path / command)
+        report, contents = read_journal(tmp_path / command)
+        assert report.whole and report.last_index
+        assert contents.durable() == read_journal(replica)[1].durable()
+
+
+def test_its_file_names_are_those_of_a_replica():
+    """It repeats them, because it cannot import them."""
+    markers = (files.FORMAT_1_MARKER, files.HIGH_WATER_MARK)
+    notes = (POISONED, files.CONFLICT, DECIMALS_FILE, PROOFS)
+    assert (*markers, files.JOURNAL, f"{files.JOURNAL}-wal", *notes) == in_pod.COPIED
+    assert in_pod._PRIVATE == PRIVATE_FILE
