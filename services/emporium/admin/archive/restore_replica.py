@@ -235,8 +235,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
     parser.add_argument("--archive", default="", help="where the restored store will archive")
-    # The chart passes the following options as environment variables, because a pinned older image
-    # would reject unknown arguments.
+    # The chart passes the following options as environment variables.
     parser.add_argument(
         "--order", type=of_kind(ADDRESSES), default=os.environ.get("RESTORE_ORDER") or ()
     )

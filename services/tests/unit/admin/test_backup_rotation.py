@@ -11,9 +11,9 @@ from emporium.admin.backup.store_backup import back_up
 from emporium.admin.backup_job import keep_newest, move_to_bucket
 from emporium.local.folder import StoreFolder, read_store
 from tests.support import store_journals
+from tests.support.old_data import FIXTURES
 
 STORE = "shop"
-FIXTURES = Path(__file__).parents[3] / "fixtures"
 
 
 def name_of(day):

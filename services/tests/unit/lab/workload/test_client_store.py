@@ -21,7 +21,8 @@ OPEN: dict[str, Any] = {"definite": False, "scope": "this request"}
 DEFINITE: dict[str, Any] = {"definite": True, "scope": "this request"}
 MALFORMED = DEFINITE | {"type": "urn:emporium:problem:bad-request", "status": 400}
 KEY = "k" * 16
-ORDER = {"number": 1, "request_id": KEY, "item": "1", "quantity": 1, "side": "buy", "price": 700}
+LINE = {"item": "1", "quantity": 1, "price": 700}
+ORDER = LINE | {"number": 1, "request_id": KEY, "side": "buy", "lines": [LINE], "total": 700}
 Buy = Callable[..., tuple[object, list[str]]]
 
 
@@ -93,7 +94,8 @@ class _Frontend(BaseHTTPRequestHandler):
         request_id = self.headers["Idempotency-Key"]
         repeated = request_id in self.orders
         number = len(self.orders) + 1
-        order |= {"number": number, "request_id": request_id, "price": 700}
+        line = {"item": order["item"], "quantity": order["quantity"], "price": 700}
+        order |= line | {"number": number, "request_id": request_id, "lines": [line], "total": 700}
         self.orders.setdefault(request_id, order)
         if type(self).losses:
             type(self).losses -= 1
