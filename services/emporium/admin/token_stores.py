@@ -14,9 +14,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from emporium.core.ops.config.named_tokens import FILE_NAME, read_text
+from emporium.core.ops.config.named_tokens import FILE_NAME, read_text, text_of
 from emporium.core.ops.files import replace_file
-from emporium.core.ops.text_files import decoded
 from emporium.local.errors import LocalError
 
 if TYPE_CHECKING:
@@ -115,7 +114,7 @@ class TokenSecret:
 
 
 def _decoded(secret: dict[str, Any]) -> str:
-    return decoded(base64.b64decode(secret.get("data", {}).get(FILE_NAME, "")))
+    return text_of(base64.b64decode(secret.get("data", {}).get(FILE_NAME, "")))
 
 
 def _text(lines: list[str]) -> str:

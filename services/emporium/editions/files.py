@@ -22,11 +22,11 @@ from emporium.core.contracts.rules.extended import in_use, item_values
 from emporium.core.contracts.rules.spreadsheet import has_formula
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ledger.tables import for_spreadsheet
+from emporium.core.ops.text_files import BLANKS, FileError, read_text
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.editions.item_files.formats.init_lines import init_line
 from emporium.editions.item_files.options import MAX_ITEMS
 from emporium.editions.money import cents_as_text
-from emporium.editions.text_files import BLANKS, FileError, read_text
 
 __all__ = [
     "MOST_ITEMS",
@@ -103,7 +103,7 @@ def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
 
 def read_config(path: str | Path) -> tuple[ConfiguredProcess, ...]:
     """Read the processes of a config file, in the sequence of its lines. Raises FileError."""
-    return parse_config(read_text(path)[0], str(path))
+    return parse_config(read_text(path), str(path))
 
 
 def parse_config(text: str, name: str = "config") -> tuple[ConfiguredProcess, ...]:

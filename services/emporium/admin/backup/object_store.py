@@ -16,7 +16,7 @@ from typing import Any, Final, Protocol
 
 from emporium.core.ops.config.archive_target import S3, TARGET
 from emporium.core.ops.files import sync_file, sync_folder
-from emporium.core.ops.text_files import decoded
+from emporium.core.ops.text_files import read_text
 from emporium.local.errors import CommandLineError, LocalError
 
 CONNECTIONS: Final = 16
@@ -200,9 +200,7 @@ def _mounted_keys() -> dict[str, str]:
     directory = os.environ.get("S3_KEYS_DIRECTORY")
     names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
     paths = [Path(directory, name) for name in names] if directory else []
-    return {
-        path.name.lower(): decoded(path.read_bytes()).strip() for path in paths if path.exists()
-    }
+    return {path.name.lower(): read_text(path).strip() for path in paths if path.exists()}
 
 
 def _use_md5(params: dict[str, Any], **_: object) -> None:

@@ -32,8 +32,6 @@ from emporium.editions.item_files.drafts import ItemFile, ItemSource
 from emporium.editions.item_files.values.amounts import readings
 
 _TEXTS: Final = ("title", "topic")
-_ENCODINGS: Final = """cp1250 cp1251 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 cp874 cp932 cp936
-    cp949 cp950 cp850 cp852 cp866 iso8859-2 iso8859-15 koi8-r mac-roman utf-8""".split()
 _NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
 _NOT_EDITED: Final = (
     "{} is as exported, so the store keeps its later change; to undo that, edit a new export"
@@ -142,8 +140,6 @@ class Edits:
                 yield f"an import never removes a capacity; restore the cell, or run `{command}`"
             elif name in _TEXTS and _has_lost_letters(now[name], new):
                 yield f"the {name} has ? in place of letters; restore them, and save as UTF-8"
-            elif name in _TEXTS and (encoding := _real_encoding(now[name], new)):
-                yield f"the {name} reads {new!r}; pass --encoding {encoding}, or save as UTF-8"
             else:
                 values[name] = ITEM_KINDS[name].to_json(new) if name in ITEM_KINDS else new
                 if name in _TEXTS and (is_converted(new) or _NUMERIC.fullmatch(new)):
@@ -219,13 +215,6 @@ def _has_lost_letters(old: str, new: str) -> bool:
         return False
     kept, saved = (re.sub(r"[^ ->@-~]+", "?", each) for each in (old, new))
     return kept == saved and new.count("?") > old.count("?")
-
-
-def _real_encoding(old: str, new: str) -> str:
-    """The encoding in which `old` was saved, if `new` is that text misread as Windows-1252."""
-    saved = new.encode("cp1252", "replace")
-    matches = (each for each in _ENCODINGS if old.encode(each, "replace") == saved)
-    return "" if new.isascii() or saved.decode("cp1252") != new else next(matches, "")
 
 
 def _names_agree(name: str, item: str) -> bool:

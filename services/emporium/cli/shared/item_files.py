@@ -10,7 +10,7 @@ from emporium.cli.shared.option_groups import ITEM_FILE
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.ops.config.arguments import whole_number
-from emporium.editions.files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.columns.columns import FIELDS, checked_choices
 from emporium.editions.item_files.drafts import ItemFile, ReadOptions
@@ -79,8 +79,9 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
     )
     group.add_argument(
         "--encoding",
+        type=_encoding,
         metavar="NAME",
-        help="encoding of the item file, such as cp1251 (default: Unicode or Windows-1252)",
+        help="encoding of an item file without a byte order mark, such as cp1252 (default: UTF-8)",
     )
     group.add_argument(
         "--time-zone",
@@ -97,6 +98,17 @@ def _column(text: str) -> tuple[str, str]:
         return checked_choices({field: name}).popitem()
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"expected FIELD=NAME: {error}") from None
+
+
+def _encoding(name: str) -> str:
+    try:
+        # Unlike `codecs.lookup`, this also rejects codecs such as base64 and idna.
+        b"a".decode(name, "replace")
+    except (LookupError, UnicodeError):
+        raise argparse.ArgumentTypeError(
+            f"unknown encoding {name!r}; use a name such as cp1252"
+        ) from None
+    return name
 
 
 def _time_zone(name: str) -> str:
@@ -127,7 +139,7 @@ def read_item_file(
         columns,
         arguments.stock,
         arguments.decimal_mark or "",
-        arguments.encoding or "",
+        arguments.encoding or "utf-8",
         is_import,
         # An external caller written for an earlier release may omit the following options.
         skip_invalid=getattr(arguments, "skip_invalid", False),

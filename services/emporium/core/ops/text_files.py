@@ -1,35 +1,74 @@
-"""Decodes files that users edit, in the encodings that editors and shells write."""
+"""Decodes the files that users edit.
+
+A byte order mark of UTF-8 or UTF-16 decides the encoding. Without a mark, a file is UTF-8 unless
+the user names another encoding. Nothing is guessed, because no detector can tell code pages apart.
+"""
 
 from __future__ import annotations
 
 import codecs
 import re
+from pathlib import Path
 from typing import Final
 
-# Byte order marks. UTF-32 comes first, because its little-endian mark starts with UTF-16's mark.
-_MARKS: Final = (
-    ((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE), "utf-32"),
-    ((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE), "utf-16"),
-    ((codecs.BOM_UTF8,), "utf-8"),
-)
+import webencodings
+
+BLANKS: Final = " \t\r"
+"""The characters to strip from both ends of a line or a field. Other white space can be part of a
+title."""
+
+NOT_UNICODE: Final = "the text is not UTF-8; save the file as UTF-8"
+
+_WORKBOOKS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+_ADVICE: Final = 'save the file as UTF-8 (in a spreadsheet: "CSV UTF-8")'
 
 
-def decoded(data: bytes) -> str:
-    """Decode and normalize a file's bytes. Invalid bytes become U+FFFD instead of raising an error,
-    so a comment in another encoding does not make the file unusable."""
-    return normalized(data.decode(evident_encoding(data) or "utf-8", "replace"))
+class FileError(ValueError):
+    """A user's file is invalid. The message names the file, line and field."""
 
 
-def evident_encoding(data: bytes) -> str:
-    """Detect the encoding from a byte order mark or UTF-16's zero bytes; empty if unknown."""
-    for marks, encoding in _MARKS:
-        if data.startswith(marks):
-            return encoding
-    if data[1:4:2] == b"\0\0":
-        return "utf-16-le"
-    return "utf-16-be" if data[0:4:2] == b"\0\0" else ""
+def decoded(data: bytes, encoding: str = "utf-8", errors: str = "strict") -> str:
+    """The text of a file, with Unix line ends. `errors` is as for `bytes.decode`. Raises
+    UnicodeError."""
+    default = webencodings.Encoding(encoding, codecs.lookup(encoding))
+    text, _ = webencodings.decode(data, default, errors)
+    return _normalized(text)
 
 
-def normalized(text: str) -> str:
-    """The text with Unix line ends, and without byte order and end-of-file marks."""
+def is_garbled(text: str) -> bool:
+    """Whether text that was decoded with `errors="replace"` had another encoding. UTF-32, and
+    UTF-16 without a byte order mark, decode to text with NUL characters."""
+    return "\ufffd" in text or "\0" in text
+
+
+def read_text(path: str | Path, encoding: str = "") -> str:
+    """Read a text file. `encoding` is the value of `--encoding`, and is empty where that option
+    does not exist. Raises FileError."""
+    try:
+        data = Path(path).read_bytes()
+    except OSError as error:
+        raise FileError(f"{path}: {error.strerror or error}") from None
+    if data.startswith(_WORKBOOKS):
+        raise FileError(f"{path}: this is a workbook or an archive, not text; {_ADVICE}")
+    try:
+        text = decoded(data, encoding or "utf-8")
+    except UnicodeDecodeError as error:
+        before = _normalized(error.object[: error.start].decode(error.encoding, "replace"))
+        name = encoding if error.encoding == "charmap" else error.encoding.upper()
+        cause = f"the text is not valid {name} (byte 0x{error.object[error.start]:02X})"
+        example = "cp1252"
+    else:
+        before, nul, _ = text.partition("\0")
+        if not nul:
+            return text
+        cause = "the text has a NUL character, as in UTF-32, or UTF-16 without a byte order mark"
+        example = "utf-16-le"
+    line = before.count("\n") + 1
+    option = f", or name its encoding, as in --encoding {example}" if encoding else ""
+    raise FileError(f"{path}:{line}: {cause}; {_ADVICE}{option}")
+
+
+def _normalized(text: str) -> str:
+    """The text with Unix line ends, and without repeated byte order marks or an end-of-file
+    mark."""
     return re.sub(r"\r+\n|\r", "\n", text).lstrip("\ufeff").removesuffix("\x1a")

@@ -19,7 +19,7 @@ class ReadOptions:
     columns: Mapping[str, str] = field(default_factory=dict)  # field -> column name
     stock: int | None = None  # replaces the stock of every item
     decimal_mark: str = ""  # "." or ","; empty: inferred from the file's other numbers
-    encoding: str = ""  # if empty, the encoding is detected
+    encoding: str = ""  # the value of `--encoding`; empty where that option does not exist
     is_import: bool = False  # an import into a running store, which needs no price column
     skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
     # Apply the file's discounts even if they are valid only on certain dates, and even if the user

@@ -27,6 +27,7 @@ from emporium.core.contracts.rules.still_selling import WINDOW, still_selling
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.contracts.rules.text import RULE, in_a_line, is_text
 from emporium.core.ledger.item_export import RECORD_COLUMN
+from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.columns.columns import SALE_RULES, fields_in
 from emporium.editions.item_files.columns.lost_rules import RoomNames, UnusedCells
@@ -66,7 +67,6 @@ from emporium.editions.item_files.values.quantities import (
     capacity_of,
     repeated_lines,
 )
-from emporium.editions.text_files import FileError
 
 MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = (

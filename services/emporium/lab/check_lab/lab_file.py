@@ -16,9 +16,9 @@ import msgspec
 from msgspec import Meta, Struct
 
 from emporium.core.contracts.roles import ROLES
+from emporium.core.ops.text_files import FileError, read_text
 from emporium.editions import find_edition
 from emporium.editions.design_names import number_of
-from emporium.editions.text_files import FileError, read_text
 from emporium.lab.check_lab.transport import address_of
 
 Seconds = Annotated[float, Meta(ge=0, le=3600)]
@@ -171,7 +171,7 @@ def locate(submission: str) -> Path:
 
 def read_table(path: Path) -> dict[str, Any]:
     """Parse a TOML file. Raises FileError."""
-    text, _ = read_text(path)
+    text = read_text(path)
     with blaming(path):
         return tomllib.loads(text)
 

@@ -10,7 +10,7 @@ from os.path import lexists
 from pathlib import Path
 from typing import Final
 
-from emporium.editions.text_files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.lab.check_lab import lab_file, labs
 from emporium.lab.check_lab.client import Call
 from emporium.lab.check_lab.problems import STOPPED, Failure, Inconclusive, NotChecked, Problem

@@ -18,7 +18,7 @@ from typing import Final
 import psutil
 
 from emporium.client.orders import READ
-from emporium.editions.text_files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.lab.check_lab import lab_file, report
 from emporium.lab.check_lab.client import Item
 from emporium.lab.check_lab.problems import NotChecked

@@ -60,13 +60,14 @@ def test_a_shop_export_sells_through_a_failover_and_exports_again(tmp_path):
 
 
 @pytest.mark.slow
-def test_an_existing_store_starts_with_an_invalid_item_file_and_its_settings(tmp_path):
-    """Earlier releases accepted ambiguous lines, and copied them into the data directory."""
+@pytest.mark.parametrize("text", [AMBIGUOUS, "init,1,3,1,art,Käse\n"])
+def test_an_existing_store_starts_with_an_invalid_item_file_and_its_settings(tmp_path, text):
+    """Earlier releases accepted ambiguous lines and Windows-1252, so a store may have them."""
     (tmp_path / "items").write_text("init,1,3,1,art,Atlas\n")
     with running(tmp_path, 1, "--orders-private") as url, Client(url) as shop:
         shop.buy("1")
     for path in (tmp_path / "items", StoreFolder(tmp_path / "data").items_file):
-        path.write_text(AMBIGUOUS)
+        path.write_text(text, "cp1252")
     with running(tmp_path, 1) as url, Client(url) as shop:
         assert shop.lookup("1").stock == 2
         assert requests.get(f"{url}/v1/ledger", timeout=30).status_code == 401
@@ -115,6 +116,14 @@ def test_check_items_converts_a_file_and_replaces_none(tmp_path):
     assert main([*words, "--stock", "5", "--output", str(target)]) == 0
     assert main([*words, "--output", str(target)]) == 1
     assert target.read_text() == "init,Kite,5,1250,bookstore,Kite\n"
+
+
+@pytest.mark.parametrize("name", ["klingon", "base64", "idna"])
+def test_an_unknown_encoding_is_a_usage_error(tmp_path, name):
+    """Python also has codecs that decode no text file."""
+    (tmp_path / "f").write_text("name,price\nKite,1\n")
+    with pytest.raises(SystemExit, match="2"):
+        main(["check-items", str(tmp_path / "f"), "--encoding", name])
 
 
 def test_up_uses_or_names_every_variable(tmp_path, monkeypatch):

@@ -13,7 +13,7 @@ from emporium.cli.shared.shop_output import print_items
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.ledger.tables import ITEM_COLUMNS
-from emporium.editions.files import FileError, items_as_lines, read_items
+from emporium.editions.files import items_as_lines
 from emporium.editions.item_files.columns.columns import FIELDS
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 
@@ -156,10 +156,3 @@ def test_reading_stops_at_the_row_limit(monkeypatch):
     monkeypatch.setattr("emporium.editions.item_files.formats.sheet.MAX_ROWS", 3)
     assert len(parsed("sku,price\na,1\n\nb,1").items) == 2
     assert error_of('sku,price\na,1\nb,1\nc,1\n"d,1\n').startswith("f:4: ")
-
-
-def test_an_unknown_encoding_names_the_option(tmp_path):
-    """Saving the file again is not the only remedy."""
-    (tmp_path / "f").write_text("sku,name,price\na,太鼓セット,1", "shift_jis")
-    with pytest.raises(FileError, match="--encoding"):
-        read_items(tmp_path / "f")

@@ -129,20 +129,49 @@ def test_topics_and_titles_of_init_lines(rest, topic, title):
 
 
 @pytest.mark.parametrize("end", ["\r\n", "\r"])
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 def test_encodings_and_line_ends(tmp_path, encoding, end):
-    """They are detected."""
-    (tmp_path / "f").write_bytes(f"name;price{end}Café;2,50 €{end}".encode(encoding))
+    """A byte order mark decides the encoding."""
+    (tmp_path / "f").write_bytes(f"\ufeffname;price{end}Café;2,50 €{end}".encode(encoding))
     [item] = read_items(tmp_path / "f")
     assert (item.title, item.price) == ("Café", 250)
 
 
-def test_another_code_page_must_be_named(tmp_path):
-    """Reading it as Windows-1252 would garble the titles."""
-    (tmp_path / "f").write_bytes("name,price\nКнига,5".encode("cp1251"))  # noqa: RUF001
-    with pytest.raises(FileError, match="f:2: "):
-        read_items(tmp_path / "f")
-    assert reader.read(tmp_path / "f", ReadOptions(encoding="cp1251")).items[0].title == "Книга"
+@pytest.mark.parametrize(
+    ("title", "encoding", "line"),
+    [
+        ("Käse", "cp1252", 3),
+        ("łódź", "cp1250", 3),
+        ("Книга", "cp1251", 3),
+        ("ペン", "cp932", 3),
+        ("Käse", "mac-roman", 3),
+        ("Kite", "utf-16-le", 1),
+        ("Kite", "utf-32-be", 1),
+    ],
+)
+def test_another_encoding_must_be_named(tmp_path, title, encoding, line):
+    """The error has the line, and offers the option only where it exists."""
+    (path := tmp_path / "f").write_bytes(f"name,price\r\nBall,1\r\n{title},5".encode(encoding))
+    with pytest.raises(FileError, match=f"f:{line}: .*CSV UTF-8.*--encoding"):
+        reader.read(path, ReadOptions(encoding="utf-8"))
+    with pytest.raises(FileError, match=f"f:{line}: (?!.*--encoding)"):
+        read_items(path)
+    assert reader.read(path, ReadOptions(encoding=encoding)).items[1].title == title
+
+
+@pytest.mark.parametrize(
+    ("data", "encoding"),
+    [
+        ("name,price\nKite,5".encode("utf-32"), "utf-8"),
+        ("name,price\nKite,5".encode("utf-16") + b"x", "utf-8"),
+        (b"name,price\n\x81,5", "cp1252"),
+    ],
+)
+def test_bytes_that_do_not_fit_the_mark_or_the_option_are_rejected(tmp_path, data, encoding):
+    """The mark of UTF-32 starts with that of UTF-16."""
+    (tmp_path / "f").write_bytes(data)
+    with pytest.raises(FileError, match=r"f:\d: .*CSV UTF-8"):
+        reader.read(tmp_path / "f", ReadOptions(encoding=encoding))
 
 
 def test_derived_ids_do_not_depend_on_other_rows():

@@ -15,9 +15,9 @@ from typing import Final
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
 from emporium.core.ops.config.arguments import whole_number
+from emporium.core.ops.text_files import FileError
 from emporium.editions import designs
 from emporium.editions.design_names import PRESETS, number_of
-from emporium.editions.text_files import FileError
 from emporium.lab.check_lab import gradebook, lab_file, report
 from emporium.lab.check_lab.labs import ALL
 from emporium.lab.check_lab.rules import Rules

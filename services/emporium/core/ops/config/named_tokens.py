@@ -8,7 +8,7 @@ import re
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from emporium.core.ops.text_files import decoded
+from emporium.core.ops.text_files import NOT_UNICODE, decoded, is_garbled
 
 FILE_NAME: Final = "tokens"
 ROLES: Final = ("read", "sell", "manage", "operator")
@@ -56,7 +56,13 @@ def read_text(path: Path) -> str:
     # it there, and so grant themselves access.
     if path.lstat().st_uid not in (0, os.geteuid(), path.parent.stat().st_uid):
         raise ValueError("it must belong to root, this user, or the owner of its directory")
-    return decoded(path.read_bytes())
+    return text_of(path.read_bytes())
+
+
+def text_of(data: bytes) -> str:
+    """Decode the file. Text in another encoding makes only its own line invalid, so that it cannot
+    delay a revocation."""
+    return decoded(data, errors="replace")
 
 
 def digests_in(text: str) -> set[str]:
@@ -75,6 +81,8 @@ def parse(text: str) -> tuple[dict[str, Holder], str]:
         match line.partition("#")[0].split():
             case []:
                 continue
+            case words if any(map(is_garbled, words)):
+                problem = NOT_UNICODE
             case [name, _, _] if not is_name(name):
                 problem = NAME_RULE
             case [_, role, _] if role not in ROLES:

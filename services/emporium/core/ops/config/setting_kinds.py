@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import ipaddress
 import re
 from collections.abc import Callable, Mapping
@@ -11,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, Generic, Literal, TypeVar
 
 from emporium.core.ops.files import PATH_BYTES, fits
-from emporium.core.ops.text_files import decoded
+from emporium.core.ops.text_files import NOT_UNICODE, decoded, is_garbled
 
 PREFIX: Final = "EMPORIUM_"
 LAST_PORT: Final = 65_535
@@ -124,11 +123,15 @@ def file(allowed: str) -> Kind[str]:
 def uncommented_lines(path: str | Path, content: bytes = b"") -> list[str]:
     """The lines of a token or secret file, without blank lines and `#` comments. If `content` is
     given, the file is not read. Raises OSError and UnicodeError."""
+    # Only the secrets must be Unicode: a comment in another encoding must not stop a store.
+    text = decoded(content or Path(path).read_bytes(), errors="replace")
+    lines = []
     # If a token rotation has prepended a line, the file's byte order mark is now on line 2.
-    text = decoded(content or Path(path).read_bytes()).replace("\n\ufeff", "\n")
-    lines = [line for line in map(str.strip, text.splitlines()) if line and not _is_comment(line)]
-    if any("\ufffd" in line for line in lines):
-        raise UnicodeError("it is not UTF-8 or UTF-16 text")
+    for number, line in enumerate(map(str.strip, text.replace("\n\ufeff", "\n").splitlines()), 1):
+        if line and not _is_comment(line):
+            if is_garbled(line):
+                raise UnicodeError(f"line {number}: {NOT_UNICODE}")
+            lines.append(line)
     return lines
 
 
@@ -157,19 +160,6 @@ def secret_lines(most: int) -> Kind[tuple[str, ...]]:
     count = "one line" if most == 1 else f"1 to {most} lines"
     allowed = f"a readable file with {count} of at least {SECRET_LENGTH} characters"
     return Kind(parse, allowed, "FILE")
-
-
-def _parse_peer_secrets(path: str) -> tuple[str, ...]:
-    """Read the peer secrets. If a file with one secret has a UTF-8 byte order mark, also return the
-    secret with that mark. Releases up to 0.4.0 read the mark as part of the secret, and a rolling
-    upgrade needs a secret in common with their processes."""
-    lines = secret_lines(2).parse(path)
-    if len(lines) == 1 and Path(path).is_file() and codecs.BOM_UTF8 in Path(path).read_bytes():
-        return (*lines, f"\ufeff{lines[0]}")
-    return lines
-
-
-PEER_SECRETS: Final = Kind(_parse_peer_secrets, secret_lines(2).allowed, "FILE")
 
 
 def _parse_data_dir(text: str) -> str:

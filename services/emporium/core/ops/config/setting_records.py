@@ -28,7 +28,6 @@ from emporium.core.ops.config.setting_kinds import (
     MODULE,
     OFFSET,
     ORDINAL,
-    PEER_SECRETS,
     PORT,
     SUPERVISOR,
     TEXT,
@@ -272,7 +271,7 @@ class CommonSettings:
         FLAG, "false", "allow every request, including fault injection, without a token"
     )
     secrets: tuple[str, ...] = _setting(
-        PEER_SECRETS,
+        secret_lines(2),
         "",
         "file with one or two peer secrets, newest first; required except on loopback",
         name="SECRET_FILE",

@@ -167,6 +167,8 @@ class _Reader:
             return
         try:
             self.values[name] = setting.kind.parse(text or setting.default)
+        except UnicodeError as problem:
+            raise SettingsError(f"{setting.variable} is {text!r}: {problem}") from problem
         except (ValueError, KeyError, OSError) as problem:
             raise self._refused(name, setting.kind.allowed) from problem
 

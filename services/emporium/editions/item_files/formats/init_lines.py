@@ -14,10 +14,10 @@ from functools import cache
 from typing import Final
 
 from emporium.contracts.activity import InitialItem
+from emporium.core.ops.text_files import BLANKS
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile
 from emporium.editions.item_files.values.amounts import could_be_one_number, readings
 from emporium.editions.money import cents_as_text
-from emporium.editions.text_files import BLANKS
 
 FIELDS: Final = ("number", "stock", "cost", "topic", "title")
 FORM: Final = ",".join(("init", *FIELDS))

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from emporium.core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES
 from emporium.core.ledger.tables import from_spreadsheet
+from emporium.core.ops.text_files import BLANKS
 from emporium.editions.item_files.columns.column_names import is_nonzero, unknown_words
 from emporium.editions.item_files.columns.columns import (
     SYNONYMS,
@@ -31,7 +32,6 @@ from emporium.editions.item_files.drafts import (
 )
 from emporium.editions.item_files.formats.workbook_script import MAX_ROWS
 from emporium.editions.item_files.values.amounts import could_be_one_number, readings
-from emporium.editions.text_files import BLANKS
 
 SEPARATORS: Final = ",;\t|"
 MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions with images exceed csv's default limit

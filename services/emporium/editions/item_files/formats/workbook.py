@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from emporium.core.ops.child import run_script
+from emporium.core.ops.text_files import FileError, read_text
 from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.columns.columns import LOCAL_STOCK, fields_in
 from emporium.editions.item_files.formats import workbook_script as script
 from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values.amounts import AROUND, readings
 from emporium.editions.item_files.values.prices import is_money
-from emporium.editions.text_files import FileError, read_text
 
 _ZIP: Final = b"PK\x03\x04"
 _OLE: Final = b"\xd0\xcf\x11\xe0"
@@ -52,10 +52,10 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
     except OSError as error:
         raise FileError(f"{path}: {error.strerror or error}") from None
     if not output:
-        text, warning = read_text(path, options.encoding, option="--encoding")
+        text = read_text(path, options.encoding)
         if options.sheet:
             raise FileError(f"{path}: --sheet applies only to an .xlsx or .ods workbook")
-        return Table(text, warning, {})
+        return Table(text, "", {})
     rows = map(json.loads, output.splitlines())
     name, others, first_column, merged = next(rows)
     lines = _Lines(first_column, options.columns)

@@ -87,6 +87,14 @@ def test_a_token_stays_while_a_line_has_its_hash(path, line, roles):
         assert [each.role for each in tokens.holders.values()] == roles
 
 
+@pytest.mark.parametrize("other", ["# für".encode("cp1252"), "carol".encode("utf-16")])
+def test_a_line_in_another_encoding_delays_no_revocation(path, other):
+    """Windows PowerShell appends UTF-16."""
+    tokens = NamedTokens(str(path))
+    path.write_bytes(f"{BOB}\n".encode() + other)
+    assert names(tokens) == {"bob"}
+
+
 def test_an_unreadable_file_revives_no_token(path):
     """The tokens of the last readable file stay, although it was invalid."""
     tokens = NamedTokens(str(path))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.core.ops.config.setting_kinds import PEER_SECRETS, secret_lines
+from emporium.core.ops.config.setting_kinds import secret_lines
 from emporium.core.ops.config.token_files import token_to_send
 from emporium.local.folder import StoreFolder
 
@@ -17,7 +17,7 @@ def path(tmp_path):
     return StoreFolder(tmp_path).token_file
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
 @pytest.mark.parametrize("above", ["", f"{'#' * 20}\r\n# für die Kasse am Eingang\r\n#1\r\n"])
 @pytest.mark.parametrize("tokens", [(OLD,), (NEW, OLD)])
 def test_encodings_and_comments_do_not_change_the_tokens(path, encoding, above, tokens):
@@ -45,18 +45,18 @@ def test_a_token_that_resembles_a_note_works_and_can_be_rotated(path, token):
     assert (accepted(path), StoreFolder(path.parent).token()) == ((NEW, token), token)
 
 
-@pytest.mark.parametrize("content", [b"\x80" * 20, OLD.encode() + f"\n{NEW}".encode("utf-16")])
+@pytest.mark.parametrize(
+    "content",
+    [
+        b"\x80" * 20,
+        OLD.encode() + f"\n{NEW}".encode("utf-16"),
+        OLD.encode("utf-16-le"),
+        OLD.encode("utf-32"),
+    ],
+)
 def test_an_undecodable_token_is_rejected(path, content):
     """Replacement characters would make it guessable."""
     path.write_bytes(content)
     for read in (accepted, token_to_send):
         with pytest.raises(UnicodeError):
             read(path)
-
-
-def test_a_marked_peer_secret_survives_a_rolling_upgrade(path):
-    """Up to 0.4.0, the byte order mark was part of the secret."""
-    path.write_text(OLD, "utf-8-sig")
-    assert PEER_SECRETS.parse(path) == (OLD, f"\ufeff{OLD}")
-    path.write_text(f"{NEW}\n{OLD}", "utf-8-sig")
-    assert PEER_SECRETS.parse(path) == (NEW, OLD)

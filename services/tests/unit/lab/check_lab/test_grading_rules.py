@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from emporium.cli.main import main
-from emporium.editions.text_files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.lab.check_lab import lab_file
 from emporium.lab.check_lab.rules import Rules
 

@@ -3,9 +3,9 @@
 import pytest
 
 from emporium.cli.main import main
+from emporium.core.ops.text_files import FileError
 from emporium.editions import designs, find_edition
 from emporium.editions.design_names import NUMBERS
-from emporium.editions.text_files import FileError
 from emporium.lab.check_lab import lab_file
 
 MINIMAL = 'edition = "toys"\nurl = "http://127.0.0.1:1"\nitems = ["Tux"]\n'
