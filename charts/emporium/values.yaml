@@ -670,7 +670,7 @@ extraObjects: []
 
 # @schema {enum: [primary-backup, leader, raft]}
 # -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
-# or `raft`. Fixed when a group forms; see docs/operating/groups.md
+# or `raft`. Fixed when a group forms; see docs/operating/scaling.md
 mode: primary-backup
 
 requests:

@@ -175,7 +175,7 @@ A step between those of the pods is always allowed, since it is the way out of a
 {{- $lowest = min $lowest (get $numbers .step) -}}
 {{- $highest = max $highest (get $numbers .step) -}}
 {{- end -}}
-{{- $advice := "and wait until all pods are replaced. Nothing was changed. See docs/operating/tls-changes.md" -}}
+{{- $advice := "and wait until all pods are replaced. Nothing was changed. See docs/operating/tls.md" -}}
 {{- range $pods -}}
 {{- $at := get $numbers .step -}}
 {{- $up := and (gt $wanted $highest) (eq $at $lowest) (gt (sub $wanted $at) 1) -}}
