@@ -181,7 +181,7 @@ def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
 def wrong_counts(digests: Sequence[Digest]) -> set[str]:
     """Check each catalog replica's item counts, and compare them with those of the order replicas
     that have the same ledger length."""
-    orders = defaultdict[int, list[Counts]](list)
+    orders = defaultdict[int, list[Counts | None]](list)
     for each in digests:
         if each.role == "order":
             orders[each.rows or each.length].append(each.inventory)

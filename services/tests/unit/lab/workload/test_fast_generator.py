@@ -21,7 +21,6 @@ def response(status, *headers):
 
 OK = response(201, "Server-Timing: a;dur=1", "Cache-Status: a; hit")
 CLOSING = response(201, "Connection: close")
-COME_BACK_LATER = response(503, "Retry-After: 3600")
 DROPPED = b""
 
 
