@@ -455,9 +455,7 @@ def build_replica(
     """
     faults = FaultTable(settings.name)
     mode = settings.modes[settings.role]
-    metrics = ReplicaMetrics(
-        settings.role, settings.replica, mode, deprecated=settings.deprecated_metrics
-    )
+    metrics = ReplicaMetrics(settings.role, settings.replica, mode)
     own = (settings.output_dir, settings.role, settings.replica, edition.activity_line)
     activity = open_log(*own, alone=len(settings.public(settings.role)) == 1)
 

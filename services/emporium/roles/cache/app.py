@@ -11,7 +11,6 @@ from emporium.core.http.web import web
 from emporium.core.http.web.application import make_app
 from emporium.core.http.web.edition_routes import add_edition
 from emporium.core.leases.client import CacheClient
-from emporium.core.ops.deprecated_names import status_with_aliases
 from emporium.roles.cache.service import CacheService
 
 
@@ -35,6 +34,6 @@ def create_app(dependencies: CacheDependencies, edition: Edition) -> Flask:
         """Return the lease state, the minimum commit index for cache fills, and the counters."""
         web.parameters()
         status = {"role": "cache", **dependencies.cache_client.status()}
-        return web.answer(status_with_aliases(status), 200, {"Cache-Control": "no-store"})
+        return web.answer(status, 200, {"Cache-Control": "no-store"})
 
     return app

@@ -48,7 +48,7 @@ def build(settings: CacheSettings, edition: Edition) -> Flask:
     cache_client = CacheClient(holder, connections, float(settings.failure_timeout_ms), invalidated)
     service = CacheService(cache_client, activity.write)
     server = _server(settings, service, faults)
-    metrics = Metrics(settings.role, settings.replica, deprecated=settings.deprecated_metrics)
+    metrics = Metrics(settings.role, settings.replica)
     _serve_health(settings, cache_client, metrics, _readiness(connections))
     PROCESS.on_leave(cache_client.close)
     for end in (activity.close, connections.close, server.close):

@@ -81,7 +81,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     permits = RequestPermits(settings.waiters, settings.patience_ms, settings.waiting_requests)
     writes, reads, lists = _loop_lines(settings.patience_ms, settings.waiting_requests)
     timeout_ms = float(settings.request_timeout_ms)
-    metrics = FrontendMetrics(settings.replica, deprecated=settings.deprecated_metrics)
+    metrics = FrontendMetrics(settings.replica)
     feed = Feed(descriptors.shares().viewers)
     meter = SalesMeter(count=metrics.purchase)
     reader = Reader(

@@ -16,7 +16,6 @@ from emporium.cli.commands.maintenance.group import ACCEPT
 from emporium.client.http_client import Recorded
 from emporium.client.orders import Order
 from emporium.core.contracts.roles import GROUPS
-from emporium.core.ops.deprecated_names import FIELDS
 from emporium.core.ops.telemetry.meanings import NAMES, meaning
 from emporium.lab.checkers.orders import in_full
 from emporium.lab.cluster.local import LocalCluster
@@ -122,7 +121,6 @@ def check_metrics(folder: StoreFolder) -> None:
         health = f"http://{endpoint.host}:{endpoint.health_port}"
         status = requests.get(f"{health}/status", timeout=10).json()
         numbers = {name for name, value in status.items() if isinstance(value, int | float)}
-        numbers -= FIELDS[endpoint.role].keys()
         assert {name for name in numbers - NAMES if meaning(name) is None} == set()
         text = requests.get(f"{health}/metrics", timeout=10).text
         families = {each.name: each for each in text_string_to_metric_families(text)}

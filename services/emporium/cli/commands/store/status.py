@@ -16,7 +16,6 @@ from emporium.cli.shared.options import Commands, folder_of
 from emporium.cli.shared.other_release import warn_if_up_runs_another_release
 from emporium.cli.status import health as status_health
 from emporium.cli.status import remote, table
-from emporium.core.ops.deprecated_names import with_aliases
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 
@@ -49,7 +48,7 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
             # Existing scripts expect a JSON array of processes, which has no place for a top-level
             # field. The store's health is therefore repeated in every row.
             verdict = {"store_health": asdict(health)}
-            rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
+            rows = [asdict(report) | verdict for report in reports]
             for row in rows:
                 row.update(row.pop("gauges") or {})
             console.line(json.dumps(rows, indent=None if arguments.watch else 1))

@@ -31,7 +31,6 @@ from emporium.core.http.web import cross_site, documents
 from emporium.core.ops import descriptors, watched_files
 from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.config.setting_kinds import Address
-from emporium.core.ops.deprecated_names import status_with_aliases
 from emporium.core.ops.errors import FatalError
 from emporium.core.ops.permits import ConnectionPermits
 from emporium.core.ops.telemetry import logs
@@ -85,7 +84,7 @@ def page(path: str, health: Health, metrics: Metrics) -> Page:
         case "/metrics":
             return Page(HTTPStatus.OK, CONTENT_TYPE_LATEST, metrics.text())
         case "/status":
-            status = status_with_aliases(health.status())
+            status = dict(health.status())
             if problems := {what: text for what, text in watched_files.problems().items() if text}:
                 status["reload_problems"] = problems
             body = json.dumps(status, default=str).encode()

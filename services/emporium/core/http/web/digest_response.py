@@ -19,7 +19,6 @@ from emporium.core.contracts.messages.audit_requests import (
 from emporium.core.http.web import web
 from emporium.core.ledger.json_text import dump
 from emporium.core.ops import errors
-from emporium.core.ops.deprecated_names import with_aliases
 
 _NO_STORE: Final = {"Cache-Control": "no-store"}
 _ROW: Final = re.compile("[0-9]{1,18}")
@@ -38,10 +37,7 @@ def digest_response(ask: Callable[[object], object]) -> Response:
         return Response(_chunks(found), 200, _NO_STORE, content_type="application/json")
     if not isinstance(found, msgspec.Struct):
         raise errors.NotServing("the replica did not return its state digest")
-    document = msgspec.structs.asdict(found)
-    return web.answer(
-        with_aliases("digest", document) if rows is None else document, 200, _NO_STORE
-    )
+    return web.answer(msgspec.structs.asdict(found), 200, _NO_STORE)
 
 
 def _rows(text: str) -> tuple[int, ...]:
@@ -53,14 +49,10 @@ def _rows(text: str) -> tuple[int, ...]:
 
 
 def _chunks(copy: DigestCopy) -> list[bytes]:
-    """Encode the digest response as chunks of JSON. The field `items` and its deprecated alias
-    share the same chunks, so that the items are encoded only once."""
+    """Encode the digest response as chunks of JSON."""
     fields = msgspec.structs.asdict(copy.digest) | {"rows": copy.rows}
     del fields["items"]
-    chunks = [dump(fields)[:-1].encode()]
-    for name, items in with_aliases("digest", {"items": list(_items(copy.items))}).items():
-        chunks += [f',"{name}":"{{'.encode(), *items, b'}"']
-    return [*chunks, b"}\n"]
+    return [dump(fields)[:-1].encode(), b',"items":"{', *_items(copy.items), b'}"}\n']
 
 
 def _items(items: ColumnCopy) -> Iterator[bytes]:

@@ -28,7 +28,6 @@ from emporium.core.http.web import web
 from emporium.core.http.web.digest_response import digest_response
 from emporium.core.http.web.nulls import without_nulls
 from emporium.core.ops import errors
-from emporium.core.ops.deprecated_names import status_with_aliases
 
 MOST_CUTS: Final = 16
 _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
@@ -109,7 +108,7 @@ def blueprint(replica: Replica, limits: web.Limits, timeout_ms: float) -> Bluepr
     def show_status() -> Response:
         web.parameters()
         require_up(replica)
-        return web.answer(status_with_aliases(replica.status()), 200, {"Cache-Control": "no-store"})
+        return web.answer(dict(replica.status()), 200, {"Cache-Control": "no-store"})
 
     @routes.get("/v1/digest")
     def show_digest() -> Response:

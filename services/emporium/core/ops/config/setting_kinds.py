@@ -56,9 +56,9 @@ def default_port(role: str, replica: int) -> int:
     return first + step * replica
 
 
-def default_addresses(role: str, count: int, host: str = "127.0.0.1") -> tuple[Address, ...]:
-    """Return the default public addresses of `count` processes of `role`, all on `host`."""
-    return tuple(Address(host, default_port(role, replica)) for replica in range(count))
+def default_addresses(role: str, count: int) -> tuple[Address, ...]:
+    """Return the default public addresses of `count` processes of `role`, on loopback."""
+    return tuple(Address("127.0.0.1", default_port(role, replica)) for replica in range(count))
 
 
 @dataclass(frozen=True, slots=True)

@@ -309,9 +309,6 @@ class CommonSettings:
     log_level: str = _setting(
         choice("debug", "info", "warning", "error"), "info", "minimum level of log messages"
     )
-    deprecated_metrics: bool = _setting(
-        FLAG, "true", "also export metrics under their deprecated names", optional=True
-    )
     max_body_bytes: int = _setting(
         whole(256, 16_777_216),
         "65536",

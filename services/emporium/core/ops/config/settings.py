@@ -90,6 +90,9 @@ _ADJACENT = {
     "https_key_file": "https.key",
     "https_ca_file": "https-ca.crt",
 }
+_IGNORED = (STORE_VARIABLE, f"{PREFIX}DEPRECATED_METRICS")
+"""Variables that a process accepts without reading them. The second is a setting of release 0.7.0,
+which its run.json and its pods' environments may hold."""
 
 
 def read(environ: Mapping[str, str], role: str = "") -> Settings:
@@ -183,7 +186,7 @@ class _Reader:
     def _refuse_unknown(self) -> None:
         """Reject unknown `EMPORIUM_` names, which are typos or settings of a newer release."""
         for name in sorted(self._environ):
-            if name.startswith(PREFIX) and name not in NAMES and name != STORE_VARIABLE:
+            if name.startswith(PREFIX) and name not in NAMES and name not in _IGNORED:
                 near = difflib.get_close_matches(name, sorted(NAMES), n=1, cutoff=0.7)
                 hint = f"; did you mean {near[0]}?" if near else ""
                 raise SettingsError(f"unknown setting {name}{hint}")

@@ -12,12 +12,9 @@ from prometheus_client.metrics_core import HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 from prometheus_client.utils import floatToGoString
 
-from emporium.core.ops.clock import SYSTEM
-
 
 @dataclass(slots=True)
 class _Series:
-    created_s: float
     counts: list[int]  # for each bucket, the number of values up to its upper bound
     total: float = 0.0
 
@@ -35,7 +32,7 @@ class BatchHistogram(Collector):
         key, ordered = tuple(labels.items()), sorted(values)
         with self._lock:
             if key not in self._series:
-                self._series[key] = _Series(SYSTEM.stamp_ms() / 1000, [0] * len(self._bounds))
+                self._series[key] = _Series([0] * len(self._bounds))
             series = self._series[key]
             series.total += sum(values)
             for bucket, bound in enumerate(self._bounds):
@@ -55,5 +52,4 @@ class BatchHistogram(Collector):
                     family.add_sample(f"{name}_bucket", dict(key, le=le), float(count))
                 family.add_sample(f"{name}_count", dict(key), float(series.counts[-1]))
                 family.add_sample(f"{name}_sum", dict(key), series.total)
-                family.add_sample(f"{name}_created", dict(key), series.created_s)
         yield family

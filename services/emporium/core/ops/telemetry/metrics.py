@@ -12,7 +12,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any, Final
 
-from prometheus_client import CollectorRegistry, Counter, Gauge, ProcessCollector
+from prometheus_client import (
+    CollectorRegistry,
+    Counter,
+    Gauge,
+    ProcessCollector,
+    disable_created_metrics,
+)
 from prometheus_client.exposition import generate_latest
 from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
@@ -20,7 +26,6 @@ from prometheus_client.registry import Collector
 from emporium.core.ops import certificate_files, watched_files
 from emporium.core.ops.telemetry.best_effort import best_effort
 from emporium.core.ops.telemetry.deferred import DeferredUpdates
-from emporium.core.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
 from emporium.core.ops.telemetry.histograms import BatchHistogram
 from emporium.core.ops.telemetry.meanings import meaning
 from emporium.core.ops.telemetry.request_load import REQUEST_LOAD, RequestLoad
@@ -53,12 +58,9 @@ def peak_bytes(maxrss: int) -> int:
 class StatusCollector(Collector):
     """Exports a process's numeric and boolean status fields, which it reads at each scrape."""
 
-    def __init__(
-        self, status: Callable[[], Status], labels: dict[str, str], *, deprecated: bool = False
-    ) -> None:
+    def __init__(self, status: Callable[[], Status], labels: dict[str, str]) -> None:
         """`status` may be called from any thread."""
         self._status = status
-        self._deprecated = deprecated
         self._labels = labels
 
     def describe(self) -> list[Metric]:
@@ -67,13 +69,7 @@ class StatusCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield a metric for each numeric status field that `meanings.py` lists."""
-        status = self._status()
-        if self._deprecated:
-            # The parser of `prometheus_client` names both a deprecated gauge `x` and the counter
-            # `x_total` just `x`. Export the gauge first, so that the counter overwrites it in a
-            # program that stores the parsed metrics by name.
-            yield from deprecated_gauges(status, self._labels)
-        for name, value in status.items():
+        for name, value in self._status().items():
             found = meaning(name) if isinstance(value, bool | int | float) else None
             if found is not None:
                 text, grows = found
@@ -136,9 +132,9 @@ class _FilesCollector(Collector):
 class Metrics:
     """The metrics that every process has, in a registry of its own. Safe for several threads."""
 
-    def __init__(self, role: str, replica: int, *, deprecated: bool = True) -> None:
-        """Every metric has the labels `role` and `id`. `deprecated` adds the deprecated metrics."""
-        self._deprecated = deprecated
+    def __init__(self, role: str, replica: int) -> None:
+        """Every metric has the labels `role` and `id`."""
+        disable_created_metrics()  # type: ignore[no-untyped-call]
         self.registry = CollectorRegistry()
         self._deferred = DeferredUpdates()
         self.registry.register(self._deferred)
@@ -199,20 +195,20 @@ class Metrics:
     def show(self, status: Callable[[], Status]) -> None:
         """Export the numeric fields that `status` returns, the request load, and the state of the
         watched files. Call this only once."""
-        self.registry.register(StatusCollector(status, self._labels, deprecated=self._deprecated))
+        self.registry.register(StatusCollector(status, self._labels))
         self.registry.register(RequestLoadCollector(REQUEST_LOAD, self._labels))
         self.registry.register(_FilesCollector(self._labels))
 
     def text(self) -> bytes:
         """All metrics in Prometheus's text format."""
-        return generate_latest(ExportedMetrics(self.registry, deprecated=self._deprecated))
+        return generate_latest(self.registry)
 
 
 class FrontendMetrics(Metrics):
     """A frontend's metrics, which add purchase counts and latencies."""
 
-    def __init__(self, replica: int, *, deprecated: bool = True) -> None:
-        super().__init__("frontend", replica, deprecated=deprecated)
+    def __init__(self, replica: int) -> None:
+        super().__init__("frontend", replica)
         self._purchases = self._counter(
             "purchases", "Completed purchase requests, by outcome and reason", "outcome", "reason"
         )
@@ -246,9 +242,9 @@ class FrontendMetrics(Metrics):
 class ReplicaMetrics(Metrics):
     """A replica's metrics, which add event counts and the durations of steps and syncs."""
 
-    def __init__(self, role: str, replica: int, mode: str = "", *, deprecated: bool = True) -> None:
+    def __init__(self, role: str, replica: int, mode: str = "") -> None:
         """`mode` is the group's election mode."""
-        super().__init__(role, replica, deprecated=deprecated)
+        super().__init__(role, replica)
         if mode:
             names = (*self._labels, "mode")
             shown = Gauge(

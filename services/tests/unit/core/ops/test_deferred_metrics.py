@@ -42,6 +42,13 @@ def test_a_batched_histogram_has_the_samples_of_the_library() -> None:
     assert [each.value for each in found.samples] == pytest.approx(values)
 
 
+def test_no_metric_has_a_created_series() -> None:
+    """The library adds one to each counter by default."""
+    metrics = Metrics("cache", 0)
+    metrics.request("/", 200, 0.1)
+    assert b"_created" not in metrics.text()
+
+
 def test_a_batch_is_bounded_without_scrapes() -> None:
     """A full batch is applied, and a scrape applies the rest."""
     deferred, applied = DeferredUpdates(), list[float]()

@@ -101,7 +101,7 @@ def test_a_process_has_only_metrics_of_its_own_role() -> None:
         for kind, made in (
             ("cache", Metrics("cache", 0)),
             ("frontend", FrontendMetrics(0)),
-            ("replica", ReplicaMetrics("order", 0, "raft", deprecated=False)),
+            ("replica", ReplicaMetrics("order", 0, "raft")),
         )
     }
     assert names["frontend"] - names["cache"] == {"emporium_purchases", "emporium_purchase_seconds"}
@@ -291,7 +291,7 @@ def test_a_request_that_trickles_in_has_one_deadline(
 def test_what_only_grows_is_a_counter_and_says_so(process: Process) -> None:
     """By the name that it ends in, by its type, and with a help that isn't its name."""
     process.status = {"hits": 3, "epoch": 2, "id": 1, "nobody knows": 5}
-    made = Metrics("catalog", 1, deprecated=False)
+    made = Metrics("catalog", 1)
     made.show(lambda: process.status)
     families = {each.name: each for each in text_string_to_metric_families(made.text().decode())}
     for name, kind, value in (

@@ -130,6 +130,12 @@ def test_an_unknown_name_is_refused_with_the_nearest_known_one() -> None:
     assert "EMPORIUM_HEARTBEAT_INTERVAL_MS" in text
 
 
+def test_a_retired_setting_is_accepted_and_ignored() -> None:
+    """A store that 0.7.0 started has it in run.json, or in the environment of its pods."""
+    retired = {"EMPORIUM_DEPRECATED_METRICS": "any value"}
+    assert settings.read(retired, "client") == settings.read({}, "client")
+
+
 def test_names_of_others_are_left_alone() -> None:
     """Only our prefix is ours."""
     assert settings.read({"PATH": "/bin", "EMPORIO": "x"}, "client").role == "client"

@@ -250,7 +250,6 @@ def test_the_digest_route_returns_the_state_hashes_item_totals_and_restock_setti
         "length": 1,
         "chain": "c",
         "items": "{}",
-        "books": "{}",
         "restock_below": 0,
         "restock_level": 0,
     }

@@ -95,14 +95,14 @@ def test_audit_pages_are_the_same_whether_or_not_a_complete_audit_is_cached(cach
 def test_the_digest_route_merges_the_item_totals_from_every_page_that_the_replica_returns(
     monkeypatch, role
 ):
-    """The items are JSON text, under both released field names."""
+    """The items are JSON text."""
     monkeypatch.setattr("emporium.core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]
     with Flask(__name__).test_request_context():
         found = digest_response(lambda query: respond(pair, role, query)).json
     items = json.loads(found["items"])
     assert [(items[n]["bought"], items[n].get("held")) for n in "03"] == [(0, None), (2, 2)]
-    assert (found["books"], found["rows"]) == (found["items"], pair.catalog.ledger.length)
+    assert found["rows"] == pair.catalog.ledger.length
 
 
 AUDIT = b"GET /v1/audit HTTP/1.1\r\n\r\n"

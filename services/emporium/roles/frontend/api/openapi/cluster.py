@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from emporium.core.ops.deprecated_names import FIELDS, Aliases
 from emporium.roles.frontend.api.bodies.cluster_responses import (
     Cluster,
     FaultInForce,
@@ -33,26 +32,12 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """The schemas of the response bodies, by name."""
-    found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, Access)
-    _add_aliases(found["Cluster"], FIELDS["cluster"])
-    _add_aliases(found["Replica"], FIELDS["cluster replica"])
-    return found
-
-
-def _add_aliases(schema: Document, aliases: Aliases) -> None:
-    for alias, fields in aliases.items():
-        advice = " or ".join(f"`{field}`" for field in fields)
-        schema["properties"][alias] = {
-            **schema["properties"][fields[0]],
-            "description": f"Use {advice} instead",
-            "deprecated": True,
-        }
+    return json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, Access)
 
 
 def _cluster() -> Document:
     stream = {
-        "description": "Events: `cluster` (a Cluster), `change`, `second`, `gap`, `step`. A"
-        " `change` with `deprecated: true` repeats the previous change under a deprecated name.",
+        "description": "Events: `cluster` (a Cluster), `change`, `second`, `gap`, `step`.",
         "content": {"text/event-stream": {"schema": {"type": "string"}}},
         **with_headers("X-Accel-Buffering"),
     }

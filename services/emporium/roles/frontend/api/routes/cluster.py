@@ -12,7 +12,6 @@ from emporium.core.http.web.access import caller, caller_token
 from emporium.core.http.web.current import header
 from emporium.core.http.web.loop_routes import async_route
 from emporium.core.http.web.replies import Reply
-from emporium.core.ops.deprecated_names import cluster_with_aliases
 from emporium.roles.frontend.api.bodies import cluster_document
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
 from emporium.roles.frontend.api.bodies.responses import Access
@@ -34,8 +33,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/v1/cluster")
     def show() -> Response:
         web.parameters()
-        document = cluster_with_aliases(cluster_document.cluster(dependencies))
-        return web.answer(document, 200, NO_STORE)
+        return web.answer(cluster_document.cluster(dependencies), 200, NO_STORE)
 
     @routes.get("/v1/cluster/history")
     def show_history() -> Response:

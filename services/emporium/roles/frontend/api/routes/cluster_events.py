@@ -15,7 +15,6 @@ from typing import Final
 
 from emporium.core.contracts.messages.frontend_reports import HistoryChange
 from emporium.core.http.web import documents
-from emporium.core.ops.deprecated_names import CHANGES, cluster_with_aliases
 from emporium.core.ops.ticker import Ticker
 from emporium.roles.frontend.api.bodies import cluster_document
 from emporium.roles.frontend.dependencies import FrontendDependencies
@@ -47,7 +46,7 @@ class Live:
             self.feed.publish(self._facts(news), self._state)
 
     def _state(self) -> bytes:
-        return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
+        return _event("cluster", cluster_document.cluster(self._parts))
 
     def _facts(self, news: News) -> list[tuple[int, bytes]]:
         """Encode the events in `news`, and pair each with the number that a reconnecting client
@@ -55,7 +54,7 @@ class Live:
         change."""
         last = self._parts.observer.history.last_number
         return [
-            *((each.number, _change_events(each)) for each in news.changes),
+            *((each.number, _change_event(each)) for each in news.changes),
             *((last, _event("step", each)) for each in news.steps),
             *((last, _event("gap", cluster_document.gap(each))) for each in news.gaps),
             *((last, _event("second", cluster_document.second(each))) for each in news.seconds),
@@ -67,15 +66,8 @@ class Live:
         return 0.0
 
 
-def _change_events(change: HistoryChange) -> bytes:
-    """Encode a cluster change as an event. If its kind also has a deprecated name, append a second
-    event under that name. The second event has the same `number` but no event id, so it does not
-    affect where a client resumes."""
-    document = cluster_document.change(change)
-    events = _event("change", document, change.number)
-    if alias := CHANGES.get(change.what):
-        events += _event("change", {**document, "what": alias, "deprecated": True})
-    return events
+def _change_event(change: HistoryChange) -> bytes:
+    return _event("change", cluster_document.change(change), change.number)
 
 
 def _event(name: str, data: dict[str, object], number: int = 0) -> bytes:
