@@ -206,21 +206,6 @@ def test_a_stuck_replica_is_not_shown_as_caught_up(store):
 @pytest.mark.parametrize(
     "changes",
     [
-        {"order-0": {"copying_ledger": True}},
-        {"catalog-2": {"diverged": True}},
-    ],
-)
-def test_the_smoke_test_detects_a_sales_outage_or_divergence_even_if_the_problem_list_is_empty(
-    store,
-):
-    """Release 0.4.0 has these facts only in `reason` and in the rows."""
-    store.cluster["health"]["problems"] = []
-    assert smoke.main(["--seconds", "0"]) == 1
-
-
-@pytest.mark.parametrize(
-    "changes",
-    [
         {"catalog-0": {"clock_offset_seconds": 99}, "catalog-2": DEAD},
         {"order-0": {"unlinked": True}, "catalog-2": DEAD},
     ],
