@@ -1,4 +1,4 @@
-"""Staff run a ticket sale, with mistakes and failovers, in a shop that release 0.3.0 created."""
+"""Staff run a ticket sale, with mistakes and failovers, in a shop that release 0.6.0 created."""
 
 import csv
 from collections import Counter
@@ -62,9 +62,9 @@ def running(directory, *words, through=()):
 def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     """The hall fills exactly, although a ticket type was sold without its `uses`."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    release = ("env", "PYTHONSAFEPATH=1", f"PYTHONPATH={checkout('5968580d') / 'services'}")
+    release = ("env", "PYTHONSAFEPATH=1", f"PYTHONPATH={checkout('583c7883') / 'services'}")
     with running(tmp_path, "--no-deprecated-metrics", through=release) as (cluster, store):
-        assert store.get("/v1/cluster/upgrade")["supported_feature_level"] == 5
+        assert store.get("/v1/cluster/upgrade")["supported_feature_level"] == 7
         store.create_item("rehearsal", price=100, stock=1)
         store.cancel(store.place_order({"rehearsal": 1}).number)
         stop_for_upgrade(cluster)
