@@ -36,8 +36,7 @@ class Offers:
         on_sale = sorted((each for each in self.items.values() if each.on_sale), key=alphabetical)
         self.used = {name for each in on_sale for name in each.uses or ()}
         self.items |= {name: store.lookup(name) for name in self.used - self.items.keys()}
-        # Goods, such as a lunch, have a stock instead.
-        self.rooms = {name for name in self.used if self.items[name].capacity is not None}
+        self.rooms = {name for name in self.used if self.items[name].is_room}
         self.groups = self._by_room(on_sale)
         self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
         # For each item with a customer limit, the units that each ticket type takes of it.

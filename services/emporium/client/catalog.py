@@ -14,6 +14,7 @@ from emporium.core.contracts.rules.attributes import (
     EXTENDED_SHOWN_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
     SHOWN_ITEM_ATTRIBUTES,
+    is_room,
 )
 
 
@@ -47,6 +48,11 @@ class ReadItem:
         deducted_units: int | None = None
         capacity: int | None = None
         occupied: int | None = None
+
+    @property
+    def is_room(self) -> bool:
+        """Whether the item has a capacity and uses no other item."""
+        return is_room(self.capacity, self.uses)
 
 
 @loads_old_pickles

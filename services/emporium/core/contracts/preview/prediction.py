@@ -1,7 +1,6 @@
 """Computes the items after a write, as `catalog/items/capacity.py` would (PROTOCOL 6.11, 6.14).
 
-A *room* is an item with a capacity, and a *ticket* is an item with `uses`. Fields and changes are
-in the API's JSON form.
+A *ticket* is an item with `uses`. Fields and changes are in the API's JSON form.
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
+from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS, is_room
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT, with_defaults
 
 Fields = Mapping[str, Any]
@@ -45,7 +44,12 @@ class Item:
 
     @property
     def is_room(self) -> bool:
-        """Whether the item has a capacity."""
+        """Whether the item is a room."""
+        return is_room(self["capacity"], self["uses"])
+
+    @property
+    def is_sized(self) -> bool:
+        """Whether a capacity limits the item: a room, or a ticket with an own limit."""
         return self["capacity"] not in {None, NO_OWN_LIMIT}
 
     @property

@@ -115,3 +115,9 @@ EXTENDED_ORDER_ATTRIBUTES: Final = extended_only(ORDER_ATTRIBUTES)
 EXTENDED_CART_ATTRIBUTES: Final = extended_only(CART_ATTRIBUTES)
 NO_ITEM_ATTRIBUTES: Final = ItemAttributes()
 NO_ORDER_ATTRIBUTES: Final = OrderAttributes()
+
+
+def is_room(capacity: int | None, uses: object) -> bool:
+    """Whether an item with these attributes is a room: it has a capacity, and uses no other item.
+    The capacity of a ticket is its own limit. An item with a stock is goods, even if it is free."""
+    return capacity is not None and not uses

@@ -8,6 +8,7 @@ from typing import Any, Final
 from emporium.core.contracts.messages.events import ItemState
 from emporium.core.contracts.messages.shop_requests import ItemEdit
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT as NO_OWN_LIMIT  # noqa: PLC0414
+from emporium.core.contracts.rules.attributes import is_room
 from emporium.core.contracts.rules.extended import attributes_of
 
 NOT_WITH_CAPACITY: Final = "cannot be combined with capacity"
@@ -31,7 +32,8 @@ def with_defaults(new: Mapping[str, Any]) -> dict[str, Any]:
     fields = {name: value for name, value in new.items() if value is not None}
     if fields.get("uses"):
         return fields if "stock" in fields else {"capacity": NO_OWN_LIMIT} | fields
-    if "capacity" in fields and "price" not in fields and not fields.get("on_sale"):
+    is_offered = "price" in fields or fields.get("on_sale")
+    if is_room(fields.get("capacity"), fields.get("uses")) and not is_offered:
         return fields | {"price": 0, "on_sale": False}
     return fields
 

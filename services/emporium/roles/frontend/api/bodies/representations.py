@@ -10,6 +10,8 @@ from msgspec import UNSET
 from emporium.core.contracts.messages.catalog_requests import ItemDetails, ItemView, Sale
 from emporium.core.contracts.messages.events import EXPIRED, HELD, Line
 from emporium.core.contracts.rules.attribute_kinds import time_text
+from emporium.core.contracts.rules.attributes import ItemAttributes, is_room
+from emporium.core.contracts.rules.extended import extension
 from emporium.core.contracts.rules.plain_purchases import as_order
 from emporium.roles.frontend.api.bodies import responses
 from emporium.roles.frontend.api.bodies.attribute_fields import filled
@@ -41,6 +43,9 @@ def item_of(view: ItemView) -> responses.Item:
     base = (view.item, view.title, view.topic, view.price, view.stock, view.commit_index)
     if isinstance(view, ItemDetails):
         item = responses.Item(*base, view.held, view.on_sale, view.limit_per_customer or None)
+        rules = extension(view)
+        if isinstance(rules, ItemAttributes) and is_room(rules.capacity, rules.uses):
+            item.is_room = True
         return filled(item, view)
     return responses.Item(*base, held=0, on_sale=True, limit_per_customer=None)
 

@@ -20,6 +20,9 @@ from emporium.roles.frontend.api.bodies.fields import Action, ReplicaId
 
 Cents = Annotated[int, Meta(ge=0, description="The unit price in cents")]
 Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
+RoomFlag = Annotated[
+    bool, Meta(description="True for an item with a capacity and without `uses`; otherwise absent")
+]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 
 
@@ -37,6 +40,7 @@ class Item(Struct):
     held: Annotated[int, Meta(ge=0)]
     on_sale: bool
     limit_per_customer: int | None
+    is_room: RoomFlag | UnsetType = UNSET
 
 
 class WrittenItems(Struct):
