@@ -21,7 +21,7 @@ from emporium.core.contracts.messages.catalog_requests import (
 )
 from emporium.core.contracts.messages.order_requests import OrderRecorded
 from emporium.core.contracts.rules.spreadsheet import line_without_formulas
-from emporium.editions.files import init_line
+from emporium.editions.item_files.formats.init_lines import init_line
 from emporium.editions.money import cents_as_text
 
 AS_IT_IS = "na"

@@ -23,28 +23,11 @@ from emporium.core.contracts.rules.spreadsheet import has_formula
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ledger.tables import for_spreadsheet
 from emporium.core.ops.text_files import BLANKS, FileError, read_text
-from emporium.editions.item_files.drafts import ReadOptions
 from emporium.editions.item_files.formats.init_lines import init_line
-from emporium.editions.item_files.options import MAX_ITEMS
+from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.money import cents_as_text
 
-__all__ = [
-    "MOST_ITEMS",
-    "ROLES",
-    "TABLE_HEADS",
-    "FileError",
-    "init_line",
-    "items_as_lines",
-    "items_as_table",
-    "parse_config",
-    "parse_items",
-    "read_config",
-    "read_items",
-]
-
-MOST_ITEMS = MAX_ITEMS
-TABLE_HEADS = (["name", "price", "stock"], ["name", "price", "quantity"])
-ROLES = ("frontend", "cache", "catalog", "order")
+_ROLES = ("frontend", "cache", "catalog", "order")
 _HOST = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
 _LAST_PORT = 65_535
 
@@ -69,7 +52,7 @@ def parse_items(text: str, name: str = "items", topic: str = "items") -> tuple[I
 def items_as_table(items: Iterable[InitialItem]) -> str:
     """Format the items as a CSV table of name, price and stock, without topics or titles."""
     rows = [f"{each.item},{cents_as_text(each.price)},{each.stock}" for each in items]
-    return "\n".join([",".join(TABLE_HEADS[0]), *rows, ""])
+    return "\n".join(["name,price,stock", *rows, ""])
 
 
 def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
@@ -121,8 +104,8 @@ def parse_config(text: str, name: str = "config") -> tuple[ConfiguredProcess, ..
 
 def _process(line: str, where: str) -> ConfiguredProcess:
     role, _, address = (part.strip(BLANKS) for part in line.partition(","))
-    if role not in ROLES:
-        raise FileError(f"{where}: type: {role[:40]!r} must be one of {', '.join(ROLES)}")
+    if role not in _ROLES:
+        raise FileError(f"{where}: type: {role[:40]!r} must be one of {', '.join(_ROLES)}")
     host, colon, port = address.rpartition(":")
     if not colon or not _is_host(host):
         raise FileError(f"{where}: address: {address[:60]!r} must have the form ip:port")

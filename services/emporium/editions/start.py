@@ -22,7 +22,7 @@ from emporium.core.ops.config.settings import CatalogSettings, Settings
 from emporium.core.ops.errors import SettingsError
 from emporium.core.ops.telemetry import logs
 from emporium.editions import EditionError, find_edition
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 
 LARGE_FILE_BYTES = 1024 * 1024
 """An item file above this size is read only to bootstrap a new catalog group, and its items are not
@@ -106,11 +106,7 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
             f"EMPORIUM_ITEMS_OPTIONS is {settings.items_options!r}: {error}; it must be a JSON"
             " object with any of strict, sheet, roundPrices and ignoreColumns"
         ) from None
-    # Capacities are always supported here: only a new catalog group uses the initial items, and a
-    # new group starts at the newest feature level.
-    options = ReadOptions(
-        edition.name, columns, stock, price_decimals=settings.price_decimals, capacities=True
-    )
+    options = ReadOptions(edition.name, columns, stock, price_decimals=settings.price_decimals)
     found = reader.read(settings.items_file, replace(options, **msgspec.structs.asdict(further)))
     for line in found.summary():
         (_log.warning if found.warnings else _log.info)(line.strip())

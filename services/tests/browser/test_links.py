@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
 from tests.browser.browsing import Browser, reaches, says
-from tests.browser.staff.staff import NOTICE, agree, figures_are, inspect, press
+from tests.browser.staff.staff import NOTICE, agree, inspect, press
 from tests.support.fakes.fake_ui import FakeFrontend
 from tests.support.fakes.scripted_cluster import now_ms
 
@@ -33,13 +33,13 @@ def open_link(page: Any, url: str, **fields: object) -> list[tuple[str, str]]:
 
 def test_a_linked_change_waits_for_consent(browser: Browser, address: str) -> None:
     """It is described from its request, keeps its key, and can name only the staff's routes."""
-    url = f"{address}?view=item&id=1"
+    url = f"{address}?view=orders"
     change = {"scope": "manage", "method": "PATCH", "path": "v1/items/1", "body": {"price": 1}}
     change |= {"doing": "forged", "done": "forged", "key": KEY}
-    with browser.visit(url, shows=".tiles dd") as page:
+    with browser.visit(url, shows="#page h1") as page:
         for path in ("v1/cluster/faults", "v1/items/../cluster/faults", "v1/items/1?x"):
             sent = open_link(page, url, change={**change, "path": path, "at": now_ms()})
-            figures_are(page, Remaining="998")
+            says(page, "#page .empty", "No orders")
             assert (sent, page.locator(NOTICE).text_content()) == ([], "")
         sent = open_link(page, url, change={**change, "at": now_ms(), "foreign": False})
         reaches(page, NOTICE, "unknown")
@@ -78,7 +78,7 @@ def test_linked_purchases_are_only_read(browser: Browser, fake: FakeFrontend, ad
 
 def test_a_linked_id_stays_in_its_route(browser: Browser, address: str) -> None:
     """A browser resolves dots, and the server decodes a slash before it routes."""
-    with browser.visit(f"{address}?view=item&id=1", shows=".tiles dd") as page:
+    with browser.visit(f"{address}?view=orders", shows="#page h1") as page:
         for text in ("1/history", "..", ".", ""):
             with page.expect_request(re.compile(r"/v1/(orders|$)")) as sent:
                 page.goto(f"{address}?view=order&id={text}")

@@ -14,8 +14,9 @@ from emporium.admin.inspect.replay import read_log
 from emporium.core.contracts.rules.attributes import OrderAttributes
 from emporium.core.contracts.rules.extended import extended
 from emporium.core.http.web.access import Scope
+from emporium.core.ops.text_files import FileError
 from emporium.core.replication.feature_levels import levels
-from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.local.folder import StoreFolder
 from emporium.roles.catalog.state_machine import CatalogState, data_set
 from emporium.roles.frontend.api.routes.order_access import Viewer

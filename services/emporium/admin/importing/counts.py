@@ -14,7 +14,8 @@ from emporium.client.catalog import ReadItem
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ledger.item_export import RECORD_COLUMN, by_hash, parse_record
 from emporium.editions.item_files import invalid_rows
-from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile
+from emporium.editions.item_files.draft import FileCell
+from emporium.editions.item_files.drafts import CellError, ItemFile
 from emporium.editions.item_files.values.quantities import repeated_lines
 from emporium.local.errors import LocalError
 

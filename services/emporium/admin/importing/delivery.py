@@ -19,8 +19,8 @@ from math import inf
 from pathlib import Path
 
 from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
-from emporium.admin.importing.import_plan import ImportPlan, ItemWrite
-from emporium.admin.importing.store_items import StoreItems, has_capacity, judged, level_of
+from emporium.admin.importing.store_items import StoreItems, has_capacity, judged
+from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, RejectedError
@@ -46,7 +46,6 @@ class Delivery:
         self.written: list[ItemWrite] = []
         self.repeated: list[str] = []  # the items that an earlier run has added
         self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
-        self.is_checked = True  # false if the store is too old to look up idempotency keys
         self._conflicts: list[str] = []  # the items that it has added with another quantity
         self._markers: list[str] = []
         self._is_resumed = False
@@ -80,12 +79,8 @@ class Delivery:
                 writes[name] = ItemWrite(name, {"stock": before.stock + units}, before)
         reject(file, causes, skip_invalid=self._skip_invalid)
         plan.writes = self._pending([*writes.values()]) if writes else []
-        if not self.is_checked:
-            plan.warnings["the store is too old to tell whether the delivery was added before"] = []
         plan.changes = [each.request() for each in plan.writes]
-        plan.judge(
-            judged(stored, plan.changes, level_of(self._client), items.versions, items.supply)
-        )
+        plan.judge(judged(stored, plan.changes, items.versions, items.supply))
         return plan
 
     def _pending(self, writes: list[ItemWrite]) -> list[ItemWrite]:
@@ -106,11 +101,9 @@ class Delivery:
 
     def _position(self, key: str) -> float:
         """The ledger position of the write with this idempotency key, or infinity."""
-        found = self._client.get(path_to("/v1/item-writes/{}", key)) if self.is_checked else {}
-        self.is_checked &= found.get("status") != HTTPStatus.NOT_FOUND
-        if self.is_checked:
-            require_field(found, "position", "cannot look up earlier deliveries")
-        return found.get("position") or inf
+        found = self._client.get(path_to("/v1/item-writes/{}", key))
+        require_field(found, "position", "cannot look up earlier deliveries")
+        return found["position"] or inf
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Restock the planned items. The checks of `plan` are repeated, because another run may

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Container, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -20,8 +20,7 @@ from emporium.admin.importing.store_items import (
     judged,
 )
 from emporium.admin.importing.ticket_rules import drop_mentions, partial_uses
-from emporium.admin.importing.writes import ImportPlan as ImportPlan  # noqa: PLC0414 - released
-from emporium.admin.importing.writes import ItemWrite as ItemWrite  # noqa: PLC0414 - released
+from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.client.catalog import ReadItem
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
@@ -30,7 +29,6 @@ from emporium.core.contracts.rules.attribute_kinds import json_values
 from emporium.core.contracts.rules.attributes import (
     EXTENDED_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    OCCUPANCY_LEVEL,
     ItemAttributes,
 )
 from emporium.core.contracts.rules.extended import item_values
@@ -39,8 +37,6 @@ from emporium.core.contracts.rules.shop_limits import MAX_ITEMS
 from emporium.core.contracts.rules.supply_rules import limit_problem
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.editions.item_files import invalid_rows
-from emporium.editions.item_files.columns.columns import key_of
-from emporium.editions.item_files.columns.own_limits import OWN_LIMIT_KEYS
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
 from emporium.editions.item_files.reader import NO_STOCK
 from emporium.local.errors import LocalError
@@ -65,20 +61,18 @@ def plan_import(
     stored: Mapping[str, ReadItem],
     *,
     set_stock: bool,
-    has_sales: Callable[[ReadItem], bool] = lambda _: True,
     deduct: bool = False,
-    shortfall: object = None,  # noqa: ARG001 - released
     versions: Versions | None = None,
     supply: Supply = lambda _: None,
     skip_invalid: bool = False,
-    level: int = OCCUPANCY_LEVEL,
+    level: int = 0,
 ) -> ImportPlan:
-    """Plan and preview the writes of an import into a store at the feature level `level`.
+    """Plan and preview the writes of an import into a store at the feature level `level`, which
+    is 0 if it is unknown.
 
     `versions` reads the current state of items; without it, the plan assumes that no item has
-    confirmed orders. `supply` returns the total units that an item has ever received, and
-    `has_sales` is asked if that is unknown. `shortfall` is ignored. Raises LocalError if the file
-    cannot be imported completely."""
+    confirmed orders. `supply` returns the total units that an item has ever received. Raises
+    LocalError if the file cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock",
@@ -138,23 +132,30 @@ def plan_import(
         if item_id in unlisted and stored[item_id].on_sale:
             plan.writes.append(ItemWrite(item_id, {"on_sale": False}, stored[item_id]))
     _check_rules(file, plan, stored)
-    plan.rooms = {name for name, each in stored.items() if has_capacity(each)}
-    plan.rooms.update(each.item for each in plan.writes if "capacity" in each.values)
+    plan.sized = {name for name, each in stored.items() if has_capacity(each)}
+    plan.sized.update(each.item for each in plan.writes if "capacity" in each.values)
     if deduct:
         _add_deductions(plan, stored)
-
-    def known_supply(item: ReadItem) -> int | None:
-        units = supply(item)
-        return item.stock + item.held if units is None and not has_sales(item) else units
-
+    _check_level(plan, level)
     # An export's record proves that no sale lies between its stock and the edit.
     plan.changes = [
         each.request() if each.item in edits.values else {"item": each.item, **each.values}
         for each in plan.writes
     ]
-    plan.judge(judged(stored, plan.changes, level, versions, known_supply))
-    _check_seats(file, plan, edits.values, known_supply)
+    plan.judge(judged(stored, plan.changes, versions, supply))
+    _check_seats(file, plan, edits.values, supply)
     return plan
+
+
+def _check_level(plan: ImportPlan, level: int) -> None:
+    """Check the feature level for all writes at once. Otherwise the store might accept the first
+    batches, and reject a later batch that needs a higher level."""
+    for each in EXTENDED_ITEM_ATTRIBUTES:
+        if 0 < level < each.level and any(each.name in w.values for w in plan.writes):
+            raise LocalError(
+                f"{each.name} needs feature level {each.level}, but the store has level {level}",
+                "run `emporium upgrade finalize` first; nothing was written",
+            )
 
 
 def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
@@ -162,7 +163,7 @@ def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
     written = {each.item: each.values for each in plan.writes}
     for name in plan.lines:
         former = stored[name].uses if name in stored else None
-        for used in {*(written.get(name, {}).get("uses", former) or ())} - plan.rooms:
+        for used in {*(written.get(name, {}).get("uses", former) or ())} - plan.sized:
             before = stored.get(used)
             if not written.get(used, {}).get(DEDUCT, before and before.deduct_earlier_sales):
                 if used not in written:
@@ -176,7 +177,7 @@ def _check_seats(
     """Raise LocalError if existing orders would lose seats because the file may be outdated or
     incomplete. The rows of the `recorded` items come from an export, so their changes are edits."""
     for _, values, before in plan.writes if file.invalid else ():
-        moves = before and "uses" in values and plan.rooms & {*(before.uses or ())}
+        moves = before and "uses" in values and plan.sized & {*(before.uses or ())}
         if before and moves and supply(before) != before.stock:
             cause = "no row can be skipped while orders change rooms, because half a swap oversells"
             rows = map(in_a_line, invalid_rows.messages(file.name, file.invalid))
@@ -187,11 +188,6 @@ def _check_seats(
             _listed("the file may be outdated, so nothing was written", texts),
             f"correct uses or {DEDUCT} in the file, or change it with `emporium edit-item`",
         )
-
-
-def stock_is_capacity(file: ItemFile) -> bool:
-    """Whether a column of capacities is read as the stock, as it is below feature level 7."""
-    return key_of(file.columns.get("stock", "")) in {"capacity", *OWN_LIMIT_KEYS}
 
 
 def _ambiguity(

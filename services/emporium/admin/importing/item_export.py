@@ -3,25 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from http import HTTPStatus
 
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, StoreError
-from emporium.local.errors import LocalError
 
 
 def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
     """Yield the CSV text of the item export page by page, each with its number of items. Raises
-    StoreError and LocalError."""
+    StoreError."""
     after = None
     while True:
         page = client.get(path_to("/v1/item-export", after=after))
-        if page.get("status") in {HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT}:
-            raise LocalError(
-                f"the store cannot export its items: {page.get('detail')}",
-                "upgrade the store, or use `emporium export DIR` on its data directory",
-            )
         require_field(page, "csv", "cannot export the items")
         yield page["csv"], page["count"]
         if not page["next"]:

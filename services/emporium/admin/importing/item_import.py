@@ -14,9 +14,10 @@ from http import HTTPStatus
 from itertools import chain
 from typing import Any, Final
 
-from emporium.admin.importing.import_plan import ImportPlan, ItemWrite, plan_import
+from emporium.admin.importing.import_plan import plan_import
 from emporium.admin.importing.store_items import StoreItems, level_of
 from emporium.admin.importing.write_order import Step, steps_of
+from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
@@ -58,7 +59,7 @@ class ItemImport:
         items = StoreItems(self._client)
         items.on_read, stored, level = self.on_compared, items.all(), level_of(self._client)
         plan = self._plan(stored, versions=items.versions, supply=items.supply, level=level)
-        steps_of(plan.writes, plan.rooms)  # validates the batches, so that a dry run fails too
+        steps_of(plan.writes, plan.sized)  # validates the batches, so that a dry run fails too
         return plan, stored
 
     def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
@@ -88,7 +89,7 @@ class ItemImport:
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Write the plan, reporting the items done and their total. Raises StoreError and
         LocalError."""
-        pending, conflicts = steps_of(plan.writes, plan.rooms), 0
+        pending, conflicts = steps_of(plan.writes, plan.sized), 0
         while pending:
             steps = _first_batch(pending, self._batch_items)
             batch = list(chain(*steps))
@@ -100,7 +101,7 @@ class ItemImport:
                 elif error.reason in _CONFLICTS and conflicts < MAX_CONFLICTS:
                     conflicts += 1  # another client wrote an item or bought the last units
                     plan = self._replanned(chain(*pending))
-                    pending = steps_of(plan.writes, plan.rooms)
+                    pending = steps_of(plan.writes, plan.sized)
                 else:
                     raise
                 continue

@@ -9,10 +9,9 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import fields, replace
+from dataclasses import fields
 from functools import cached_property
 from http import HTTPStatus
-from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
 from emporium.admin.items.responses import require_field
@@ -79,10 +78,7 @@ class StoreItems:
         look_up({change["item"], *(change.get("uses") or ())})
         known = {name: Item(fields_in(each)) for name, each in items.items()}
         if shared := affecting_users(known, [change]):
-            try:
-                items |= {each.item: each for each in self._users(sorted(shared))}
-            except StoreError:  # earlier releases cannot list the users of an item
-                return self.all()
+            items |= {each.item: each for each in self._users(sorted(shared))}
             look_up(used for each in [*items.values()] for used in each.uses or ())
         return items
 
@@ -97,16 +93,13 @@ class StoreItems:
         while after := page.get("next"):
             yield (page := self._client.get(path_to(route, **query, after=after), deadline_s))
 
-    def _audited(self) -> Iterator[dict[str, Any]]:
-        for page in self._pages("/v1/audit", _AUDIT_S, limit=1000):
-            yield from page.get("items", ())
-
     @cached_property
     def _supplied(self) -> dict[str, int]:
         units: dict[str, int] = {}
         with suppress(StoreError):
-            for each in self._audited():
-                units[each["item"]] = each["first"] + each["restocked"] + each.get("sold", 0)
+            for page in self._pages("/v1/audit", _AUDIT_S, limit=1000):
+                for each in page.get("items", ()):
+                    units[each["item"]] = each["first"] + each["restocked"] + each["sold"]
         return units
 
     def supply(self, item: ReadItem) -> int | None:
@@ -117,26 +110,17 @@ class StoreItems:
     def versions(self, names: list[str]) -> dict[str, Version]:
         """The versions of these items, by id."""
         found = {}
-        for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
+        for entry in sales_of(self._client, names):
             item = item_from(entry["item"])
-            figures = entry["revision"], entry.get("occupied", 0), entry["taken"]
+            figures = entry["revision"] or "", entry.get("occupied", 0), entry["taken"]
             found[item.item] = Version(item, entry["sold"] + item.held, *figures)
             self.on_read(len(found), len(names))
-        # Below feature level 6, the store reports no revisions, so read these items from its audit.
-        if missing := {*names} - found.keys():
-            stored = self.all()
-            for each in filter(lambda each: each["item"] in missing, self._audited()):
-                item = replace(stored[each["item"]], stock=each["stock"], held=each.get("held", 0))
-                found[item.item] = Version(item, each["bought"])
-        if len(found) < len(names):
-            raise StoreError("cannot count the items' orders: the store's audit is unavailable")
         return found
 
 
 def judged(
     stored: Mapping[str, ReadItem],
     changes: Sequence[Fields],
-    level: int,
     versions: Versions,
     supply: Supply | None = None,
 ) -> Preview:
@@ -164,7 +148,7 @@ def judged(
             items[name] = Item(items[name].fields, ordered)
     for name, each in versions(exact if supply else [*{*exact, *counted}]).items():
         items[name] = Item(fields_in(each.item), each.ordered, each.taken, each.occupied)
-    return preview(items, changes, int(1000 * time.time()), level)
+    return preview(items, changes, int(1000 * time.time()))
 
 
 def fields_in(item: ReadItem) -> dict[str, Any]:
@@ -202,7 +186,5 @@ def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
     for start in range(0, len(names), _PAGE_ITEMS):
         page = names[start : start + _PAGE_ITEMS]
         report = client.get(path_to("/v1/sales", items=",".join(page)))
-        if report.get("status") == HTTPStatus.CONFLICT:  # `uses` needs feature level 5
-            return
         require_field(report, "items", "cannot count the earlier orders")
         yield from report["items"][: len(page)]

@@ -13,14 +13,14 @@ Step = list[ItemWrite]
 """Writes that must be in one batch."""
 
 
-def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
+def steps_of(writes: Sequence[ItemWrite], sized: Collection[str]) -> list[Step]:
     """Group the writes into atomic steps, in the sequence in which they must be sent.
 
-    `rooms` are the items that have or get a capacity. Changes that involve rooms come first,
+    `sized` has the items that have or get a capacity. Changes that involve those come first,
     preceded only by the new items that they refer to, so that no sale opens before its room is up
     to date. Raises LocalError.
     """
-    moves = list(_moves([each for each in writes if each.before], rooms))
+    moves = list(_moves([each for each in writes if each.before], sized))
     moved = {each.item for step in moves for each in step}
     needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
     rest = sorted((each for each in writes if each.item not in moved), key=_rank)
@@ -31,7 +31,7 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
     ]
 
 
-def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Step]:
+def _moves(updates: Sequence[ItemWrite], sized: Collection[str]) -> Iterator[Step]:
     """Group the updates that are connected to a room through changes of `uses`, the attribute that
     names the items (such as a room) whose units each sale also takes. Each group must be atomic.
     For example, if two ticket types swap rooms, their sold tickets move too. Moving only the first
@@ -45,7 +45,7 @@ def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Ste
                 neighbors[used].append(each.item)
                 neighbors[each.item].append(used)
     seen = set()
-    for room in sorted(rooms):
+    for room in sorted(sized):
         step, pending = [], [room]
         while pending:
             if (name := pending.pop()) not in seen:

@@ -44,7 +44,7 @@ class ImportPlan:
     # By item id, the revision (a hash of the item's values) that the store had when the plan was
     # made. It is kept only for items that staff have edited in an exported file.
     revisions: dict[str, str] = field(default_factory=dict)
-    rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity
+    sized: set[str] = field(default_factory=set)  # the items that have or get a capacity
     lines: dict[str, int] = field(default_factory=dict)  # by item id
 
     def judge(self, preview: Preview) -> None:

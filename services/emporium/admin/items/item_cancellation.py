@@ -15,13 +15,12 @@ from typing import Final, NamedTuple
 from emporium.admin.items.order_search import Progress, scan
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
-from emporium.client.http_client import Client, Line, OrderOutcome, Refused, StoreError, Unknown
+from emporium.client.http_client import Client, Line, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, Order, order_from
+from emporium.client.outcomes import OrderOutcome
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
 from emporium.core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
 
-DEADLINE_LEVEL: Final = 7
-"""The feature level that the `keep_deadline` option of an order needs."""
 _ATTEMPTS: Final = 50  # limits the retries for an order that its buyer keeps replacing
 # How many orders are read at once when looking up a replacement. One run's replacements have
 # consecutive numbers, so one read serves many lookups.
@@ -79,15 +78,14 @@ class ItemCancellation:
                     units[line.item] += line.quantity
         return units
 
-    def apply(self, level: int) -> None:
-        """Remove the items from the orders. `level` is the store's feature level. Holds come first,
-        because they could still be paid."""
+    def apply(self) -> None:
+        """Remove the items from the orders. Holds come first, because they could still be paid."""
         if not self._holds_only:  # orders may have been placed since the plan was made
             self._orders += self._list(self._orders[-1].number if self._orders else 0)
         due = sorted(filter(self._is_due, self._orders), key=lambda each: each.state != HELD)
         for done, order in enumerate(due):
             self._progress(f"Cancelling: {done:,} of {len(due):,} orders")
-            self._remove(order, level)
+            self._remove(order)
         if not self._holds_only:
             self._orders = self._list()
             self.remaining = {
@@ -142,7 +140,7 @@ class ItemCancellation:
         amount = order.total - sum(line.quantity * (line.price or 0) for line in kept)
         return Removal(order.number, order.state, order.customer, units, amount, len(kept))
 
-    def _remove(self, order: Order, level: int) -> None:
+    def _remove(self, order: Order) -> None:
         """Remove the items from an order, or from its replacement if it has been replaced."""
         for _ in range(_ATTEMPTS):
             if successor := order.replaced_by:
@@ -151,12 +149,6 @@ class ItemCancellation:
             if not self._is_due(order):
                 if order.state == CONFIRMED and self._removal(order).units:
                     self.spared.append(order.number)
-                return
-            if order.state == HELD and self._kept(order) and level < DEADLINE_LEVEL:
-                self.remaining[order.number] = (
-                    "this hold has other lines; wait until it ends, or run"
-                    " `emporium upgrade finalize`"
-                )
                 return
             match outcome := self._write(order):
                 case Unknown():

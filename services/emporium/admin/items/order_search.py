@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any
@@ -60,7 +59,5 @@ def newest_orders(
     store: Client, count: int, filters: dict[str, str], progress: Progress
 ) -> list[dict[str, Any]]:
     """Fetch the `count` newest orders that match `filters`, newest first. Raises StoreError."""
-    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
-        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
     query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
     return list(islice(scan(store, query, progress, newest_first=True), count))

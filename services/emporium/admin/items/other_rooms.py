@@ -33,11 +33,9 @@ def other_rooms(store: Client, units: Mapping[str, int], named: Collection[str])
 
 
 def _rooms_among(uses: Iterable[str], lookup: Callable[[str], ReadItem]) -> list[str]:
-    """The used items with a capacity. If there is none, the rooms have a stock, and differ from
-    goods by having no price. The staff pages have the same rule."""
-    used = {}
+    rooms = []
     for name in uses:
         with suppress(ItemNotFoundError):  # a recovery may have lost it
-            used[name] = lookup(name)
-    sized = [name for name, item in used.items() if item.capacity is not None]
-    return sized or [name for name, item in used.items() if not item.price]
+            if lookup(name).is_room:
+                rooms.append(name)
+    return rooms

@@ -13,7 +13,6 @@ from emporium.admin.importing.store_items import (
     Version,
     fields_in,
     judged,
-    level_of,
 )
 from emporium.cli.selection.advice import complete
 from emporium.cli.shared.confirmation import require_yes
@@ -48,7 +47,7 @@ def review(
 ) -> None:
     """Show the preview of a command's changes, the first of which names its item, and ask if they
     are harmful. Only a change of a price needs `decimals`. Raises StoreError and LocalError."""
-    items, name, level = StoreItems(store), changes[0]["item"], level_of(store)
+    items, name = StoreItems(store), changes[0]["item"]
 
     def versions(names: list[str]) -> dict[str, Version]:
         try:
@@ -63,7 +62,7 @@ def review(
             return Preview([], [], {})  # the store rejects the write, and names the cause
         if problem := limit_problem({} if is_new else fields_in(stored[name]), changes[0]):
             raise LocalError(f"{name}: {' '.join(problem)}", "nothing was changed")
-        return judged(stored, changes, level, versions)
+        return judged(stored, changes, versions)
 
     shown = judge()
     asks = any(each.harmful for each in shown.effects) and may_ask(arguments)
@@ -77,7 +76,7 @@ def review(
 def may_ask(arguments: argparse.Namespace) -> bool:
     """Whether a person is there to answer, and has not passed --yes."""
     streams = (sys.stdin, sys.stdout, sys.stderr)
-    return not vars(arguments).get("yes") and all(each and each.isatty() for each in streams)
+    return not arguments.yes and all(each and each.isatty() for each in streams)
 
 
 def show(

@@ -13,7 +13,8 @@ from emporium.core.ops.config.arguments import whole_number
 from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.columns.columns import FIELDS, checked_choices
-from emporium.editions.item_files.drafts import ItemFile, ReadOptions
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values.times import zone_of
 from emporium.local.errors import CommandLineError, LocalError
 
@@ -125,7 +126,6 @@ def read_item_file(
     *,
     is_import: bool = False,
     decimals: int = 2,
-    capacities: bool = False,
     stored_items: Callable[[], Collection[InitialItem]] = tuple,
 ) -> ItemFile:
     """Read the file that the command line names. Raises LocalError."""
@@ -141,17 +141,15 @@ def read_item_file(
         arguments.decimal_mark or "",
         arguments.encoding or "utf-8",
         is_import,
-        # An external caller written for an earlier release may omit the following options.
-        skip_invalid=getattr(arguments, "skip_invalid", False),
-        apply_discounts=getattr(arguments, "apply_discounts", False),
-        ignored_columns=tuple(getattr(arguments, "ignore_column", ())),
-        strict=getattr(arguments, "strict", False),
-        sheet=getattr(arguments, "sheet", None) or "",
-        round_prices=getattr(arguments, "round_prices", False),
+        skip_invalid=arguments.skip_invalid,
+        apply_discounts=arguments.apply_discounts,
+        ignored_columns=tuple(arguments.ignore_column),
+        strict=arguments.strict,
+        sheet=arguments.sheet or "",
+        round_prices=arguments.round_prices,
         price_decimals=decimals,
-        capacities=capacities,
         stock_use="add" if adds else "set" if sets else "",
-        time_zone=getattr(arguments, "time_zone", None) or "",
+        time_zone=arguments.time_zone or "",
         stored_items=stored_items,
     )
     try:

@@ -17,6 +17,7 @@ from typing import Any
 
 from emporium.admin.inspect.superseded import require_current_majorities
 from emporium.admin.local_store.description import check_same_store, describe, preset_record
+from emporium.admin.local_store.design_layout import DesignLayout, endpoints_of
 from emporium.admin.local_store.environment import check_settings
 from emporium.admin.local_store.last_run import Run, next_run
 from emporium.cli.shared.item_files import read_item_file, write_new
@@ -31,7 +32,7 @@ from emporium.cli.up.settings import (
     ignored_settings,
 )
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
+from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.price_decimals import (
     DEFAULT_DECIMALS,
@@ -41,10 +42,10 @@ from emporium.core.contracts.rules.price_decimals import (
 from emporium.core.migrations.replica_directory import ORIGINAL
 from emporium.core.ops.config.setting_kinds import PREFIX
 from emporium.core.ops.files import FORMAT_1_MARKER
+from emporium.core.ops.text_files import FileError
 from emporium.editions import DEFAULT, designs, find_edition
 from emporium.editions.design_names import number_of
 from emporium.editions.files import (
-    FileError,
     items_as_lines,
     items_as_table,
     parse_config,
@@ -64,7 +65,6 @@ from emporium.local.layout import (
     DEFAULT_COUNTS,
     Endpoint,
     Plan,
-    check_config,
     check_counts,
     config_endpoints,
     default_endpoints,
@@ -112,21 +112,23 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         find_edition(name, dialect=dialect or COURSE)
         chosen = chosen_settings(arguments, os.environ, folder)
         remembered = chosen | _chosen_layout(arguments, folder)
-        endpoints, has_cache = _endpoints(arguments, remembered, edition.processes, existing)
+        layout = DesignLayout(
+            edition, _endpoints(arguments, remembered, edition.processes, existing)
+        )
     except FileError as error:
         raise LocalError(str(error)) from None
     except ValueError as error:  # no such edition, design or dialect
         raise CommandLineError(str(error)) from None
     decimals = _decimals(chosen.pop(_DECIMALS, ""), existing, folder)
     items, notes = _items(arguments, edition, decimals, is_new=existing is None)
-    usual_mode = edition.defaults.cache_mode or ("server" if has_cache else "off")
-    cache_mode = chosen.pop("CACHE_MODE", usual_mode)
-    endpoints = with_cache(with_third_voters(endpoints, ports.is_free), cache_mode, ports.is_free)
+    cache_mode = chosen.pop("CACHE_MODE", layout.cache_mode)
+    endpoints = with_third_voters(layout.endpoints, ports.is_free)
+    endpoints = with_cache(endpoints, cache_mode, ports.is_free)
     if port := remembered.get(PORT.name):
         endpoints = _moved(endpoints, int(port))
-    usual = {"order_mode": edition.defaults.order_mode}
+    usual = modes.as_record(layout.modes)
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
-    settings |= _settings(arguments, edition.defaults, dialect or "")
+    settings |= _settings(arguments, layout, dialect or "")
     settings |= chosen | ({} if decimals == DEFAULT_DECIMALS else {_DECIMALS: str(decimals)})
     if existing and (arguments.items or arguments.stock is not None) and not items:
         notes.append(
@@ -155,8 +157,8 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     run, changes = next_run(
         folder,
         plan,
-        restart=getattr(arguments, "restart", True),
-        names_archive=bool(getattr(arguments, "archive", "")),
+        restart=arguments.restart,
+        names_archive=bool(arguments.archive),
         existing=existing,
     )
     return RequestedStore(
@@ -177,14 +179,12 @@ def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder)
     return int(chosen or recorded)
 
 
-def _settings(
-    arguments: argparse.Namespace, defaults: StoreDefaults, dialect: str
-) -> dict[str, str]:
+def _settings(arguments: argparse.Namespace, layout: DesignLayout, dialect: str) -> dict[str, str]:
     """The settings that come from the edition or apply only to this run, keyed by their names
     without the EMPORIUM_ prefix."""
     found = {
+        **dict(layout.settings),
         "DIALECT": dialect or None,
-        "CACHE_ITEMS": defaults.cache_items or None,
         "STORE_DELAY_MS": arguments.store_delay_ms,
         "FAIL_STORE": arguments.fail_store,
     }
@@ -211,7 +211,7 @@ def _items(
             raise CommandLineError(f"--{option} needs --items FILE")
     if path and is_new:
         if not _is_missing_table(arguments, edition):
-            found = read_item_file(arguments, edition.name, decimals=decimals, capacities=True)
+            found = read_item_file(arguments, edition.name, decimals=decimals)
             return found.items, found.summary()
         notes.append(
             f"Warning: {path} does not exist. It will be created with the edition's"
@@ -257,7 +257,7 @@ def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[s
     recorded = {} if arguments.config else read_json(folder.settings_file) or {}
     found = {each.name: chosen_text(each, arguments, {}, recorded) for each in LAYOUT}
     if arguments.config:
-        endpoints, _ = _from_lines(read_config(arguments.config), arguments.config)
+        endpoints = endpoints_of(read_config(arguments.config), arguments.config)
         found[CONFIG.name] = "\n".join(f"{each.role},{each.address}" for each in endpoints)
         del found[FRONTENDS.name]
     return {name: text for name, text in found.items() if text}
@@ -289,43 +289,34 @@ def _endpoints(
     chosen: dict[str, str],
     designed: tuple[ConfiguredProcess, ...],
     existing: dict[str, Any] | None,
-) -> tuple[tuple[Endpoint, ...], bool]:
-    """Return the processes, and whether they include a cache. They come from a config file, from
-    the preset (`designed`), or from the process counts and the default ports."""
+) -> tuple[Endpoint, ...]:
+    """Return the processes. They come from a config file, from the preset (`designed`), or from the
+    process counts and the default ports."""
     counts = {role: getattr(arguments, role) for role in GROUPS}
     counts["frontend"] = int(chosen.get(FRONTENDS.name, 0))
-    defaults, has_cache = DEFAULT_COUNTS, True
+    defaults = DEFAULT_COUNTS | {"cache": 1}
     recorded = {role: int(existing[role]) for role in GROUPS} if existing else {}
     if lines := chosen.get(CONFIG.name):
         name = f"{CONFIG.name} in settings.json"
-        endpoints, has_cache = _from_lines(parse_config(lines, name), name)
+        endpoints = endpoints_of(parse_config(lines, name), name)
         if not arguments.config:
             # The config is remembered from an earlier run. Since then, `group add` or `restore` may
             # have changed the group sizes.
             counts = recorded | {role: count for role, count in counts.items() if count}
             check_counts(defaults | counts)
             endpoints = _resized(endpoints, counts)
-        return endpoints, has_cache
+        return endpoints
     if designed:
-        endpoints, has_cache = _from_lines(designed, "the preset")
-        endpoints = with_third_voters(endpoints, ports.is_free)
-        defaults = {role: sum(each.role == role for each in endpoints) for role in DEFAULT_COUNTS}
+        endpoints = with_third_voters(endpoints_of(designed, "the preset"), ports.is_free)
+        defaults = {role: sum(each.role == role for each in endpoints) for role in defaults}
         if not any(counts.values()) and (arguments.like or recorded.items() <= defaults.items()):
-            return endpoints, has_cache
+            return endpoints
     if not arguments.like:
         defaults = defaults | recorded
     counts = {role: counts[role] or defaults[role] for role in DEFAULT_COUNTS}
     check_counts(counts)
-    counts["cache"] = 1 if has_cache or chosen.get("CACHE_MODE") == "server" else 0
-    return default_endpoints(counts), has_cache
-
-
-def _from_lines(
-    lines: tuple[ConfiguredProcess, ...], name: str
-) -> tuple[tuple[Endpoint, ...], bool]:
-    endpoints = config_endpoints([(line.role, line.host, line.port, line.where) for line in lines])
-    check_config(endpoints, name)
-    return endpoints, any(endpoint.role == "cache" for endpoint in endpoints)
+    counts["cache"] = 1 if chosen.get("CACHE_MODE") == "server" else defaults["cache"]
+    return default_endpoints(counts)
 
 
 def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:

@@ -6,19 +6,19 @@ by the same rules.
 | module | job |
 |---|---|
 | `reader` | detects the format, validates the items |
-| `drafts`, `_options` | the records that the modules share |
+| `draft`, `drafts`, `options` | the records that the modules share |
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
-| `_rule_columns`, `sale_rules`, `_times` | the columns and values of rules, such as a limit |
-| `_stock_columns`, `_quantities` | the column and the value of a stock, delivery or capacity |
-| `_column_names` | the kind of price that a column's name suggests |
-| `_offers` | whether a row is for sale (`_status`), and at what price (`_prices`) |
-| `_unused` | the message about the columns and sheets that nothing has read |
-| `_variants` | the products and variants of a plain table |
-| `_currency` | warns if the currency's decimal places differ from the store's |
-| `_invalid_rows` | the report of invalid rows |
-| `_workbook` | turns a workbook into text |
+| `rule_columns`, `sale_rules`, `times` | the columns and values of rules, such as a limit |
+| `stock_columns`, `quantities` | the column and the value of a stock, delivery or capacity |
+| `column_names` | the kind of price that a column's name suggests |
+| `offers` | whether a row is for sale (`status`), and at what price (`prices`) |
+| `unused` | the message about the columns and sheets that nothing has read |
+| `variants` | the products and variants of a plain table |
+| `currency` | warns if the currency's decimal places differ from the store's |
+| `invalid_rows` | the report of invalid rows |
+| `workbook` | turns a workbook into text |
 | `decoration` | the notes and totals among the rows |
 | `amounts`, `ids` | numbers as spreadsheets format them; ids derived from names |
 

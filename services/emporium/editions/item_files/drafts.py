@@ -9,11 +9,7 @@ from typing import Final, NamedTuple
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.editions.item_files import invalid_rows
-from emporium.editions.item_files.draft import NO_CELL as NO_CELL  # noqa: PLC0414 - released here
-from emporium.editions.item_files.draft import Draft as Draft  # noqa: PLC0414 - released here
-from emporium.editions.item_files.draft import ExportCells
-from emporium.editions.item_files.draft import FileCell as FileCell  # noqa: PLC0414 - released here
-from emporium.editions.item_files.options import ReadOptions as ReadOptions  # noqa: PLC0414
+from emporium.editions.item_files.draft import ExportCells, FileCell
 
 MAX_LINES_SHOWN: Final = 20
 
@@ -54,7 +50,6 @@ class ItemFile:
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
-    may_have_quotas: bool = False  # a ticket without a number has an integer in an unused column
     # Unused cells, such as those of a column `Uses` with prose, that may name a store's items.
     unread_uses: list[FileCell] = field(default_factory=list)
     # The errors, by line, of an import's rows that are invalid only if their item is new.

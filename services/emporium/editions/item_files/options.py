@@ -30,8 +30,6 @@ class ReadOptions:
     strict: bool = False  # an unused column or sheet is an error
     sheet: str = ""  # the workbook sheet to read; empty: the first sheet with a header
     round_prices: bool = False  # round prices to `price_decimals` instead of rejecting them
-    # Whether the store supports capacities; otherwise, a `Capacity` column is read as the stock.
-    capacities: bool = False
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock
     time_zone: str = ""  # an IANA name or an offset, for times that have no offset
     # Reads the store's items. It is called only if a column's meaning may depend on them.

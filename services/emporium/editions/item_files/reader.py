@@ -19,7 +19,7 @@ from msgspec import structs
 
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules import shop_limits
-from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes, is_room
 from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.core.contracts.rules.price_decimals import price_rule
@@ -37,14 +37,8 @@ from emporium.editions.item_files.columns.rule_columns import (
     rule_named,
 )
 from emporium.editions.item_files.columns.unused import Unused
-from emporium.editions.item_files.drafts import (
-    CellError,
-    Draft,
-    FileCell,
-    ItemFile,
-    ItemSource,
-    ReadOptions,
-)
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError, ItemFile, ItemSource
 from emporium.editions.item_files.formats import (
     init_lines,
     plain_table,
@@ -58,7 +52,7 @@ from emporium.editions.item_files.formats.sheet import (
     Sheet,
     rows_of,
 )
-from emporium.editions.item_files.options import MAX_ITEMS as MAX_ITEMS  # noqa: PLC0414 (released)
+from emporium.editions.item_files.options import MAX_ITEMS, ReadOptions
 from emporium.editions.item_files.values import amounts, currency, prices, sale_rules, times
 from emporium.editions.item_files.values.ids import ids_of
 from emporium.editions.item_files.values.quantities import (
@@ -239,10 +233,11 @@ def _validated(
             is_compared = options.is_import and draft.stock.text
             if attributes and attributes.capacity is not None and not is_compared:
                 quantity = attributes.capacity
-            on_sale = _is_on_sale(draft, attributes)
-            has_price = draft.price.text or (
-                draft.price.column and (on_sale or not _is_room(attributes))
-            )
+            is_a_room = attributes is not None and is_room(attributes.capacity, attributes.uses)
+            # A room without a price is closed, unless its row says otherwise.
+            is_closed = is_a_room and not (draft.price.text or draft.on_sale.text)
+            on_sale = not is_closed and sale_rules.on_sale_of(draft.on_sale)
+            has_price = draft.price.text or (draft.price.column and (on_sale or not is_a_room))
             item = InitialItem(
                 draft.item.text,
                 quantity or 0,
@@ -286,7 +281,6 @@ def _check_unused(
         uses = dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)
         # A bundle of goods would have its number in the column that has their stock.
         limit = None if uses.keys() <= goods else cells.own_limit(draft, item)
-        report.may_have_quotas |= limit is not None
         if error := cells.sale_time(line, item) or limit:
             # Other names are too uncertain to stop the update of an existing ticket.
             is_certain = not options.is_import or rule_named(error.cell.column) in WINDOW
@@ -398,22 +392,9 @@ def _attributes(
                 values[each.name] = value
         except ValueError as error:
             raise CellError(cell, f"{cell.text[:40]!r} {error}") from None
-    # `parse_items` does not ask for capacities, but must read the column in our own files.
-    has_column = not options.is_import and any(x.name == "capacity" for x, _ in draft.attributes)
-    is_unlimited = "uses" in values and not has_stock and not draft.shares_number
-    if is_unlimited and (options.capacities or has_column):
+    if "uses" in values and not has_stock and not draft.shares_number:
         values.setdefault("capacity", NO_OWN_LIMIT)
     return ItemAttributes(**values) if values else None
-
-
-def _is_room(attributes: ItemAttributes | None) -> bool:
-    return attributes is not None and attributes.capacity is not None and not attributes.uses
-
-
-def _is_on_sale(draft: Draft, attributes: ItemAttributes | None) -> bool:
-    """A room without a price is closed, unless its row says otherwise."""
-    is_closed = _is_room(attributes) and not (draft.price.text or draft.on_sale.text)
-    return not is_closed and sale_rules.on_sale_of(draft.on_sale)
 
 
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:

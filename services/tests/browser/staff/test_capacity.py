@@ -14,8 +14,9 @@ from tests.browser.running_store import RunningStore
 from tests.browser.shopping import card, create
 from tests.browser.staff import test_staff
 from tests.browser.staff.staff import (
+    NOTICE,
+    READY,
     REVIEWED,
-    add_item,
     agree,
     changes,
     choose_uses,
@@ -154,10 +155,8 @@ def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: Running
     assert seats(store, cap) == (None, None, 9)
 
 
-def test_a_hall_deducts_until_the_upgrade_and_then_converts(
-    browser: Browser, tmp_path: Path
-) -> None:
-    """At level 6, earlier sales are deducted by default, and otherwise every page counts them."""
+def test_a_hall_with_a_stock_converts_after_the_upgrade(browser: Browser, tmp_path: Path) -> None:
+    """At level 6, a new room asks to finalize, and every page counts the earlier sales."""
     history = History(6)
     write_disks(
         StoreFolder(tmp_path / "data"), {"catalog": history.catalog, "order": history.order}
@@ -169,20 +168,14 @@ def test_a_hall_deducts_until_the_upgrade_and_then_converts(
         order(shop, "vip", 13)
         order(shop, "vip", 4, hold_seconds=600)
         with signed_in(browser, shop, "view=item") as page:
-            describe_item(page, "room", item="annex", stock=5)
+            describe_item(page, "room", item="annex", capacity=5)
             press(page, "Create item")
-            agree(page)
-            add_item(page, "ticket", "annex", item="talk", price=9, stock=50)
-            figures_are(page, Remaining="5")
+            page.locator(READY).click()
+            says(page, NOTICE, "finalize")
+            assert shop.get("v1/items/annex")["status"] == 404
+            page.on("dialog", lambda leaving: leaving.accept())
             move(page, shop, "vip", "hall")
-            says(page, 'dialog [data-effect="seats_missing"]', "17")
-            agree(page)
-            figures_are(page, Remaining="23")
-
-            page.goto(f"{shop.address}?view=item&id=hall")
-            press(page, "Deduct earlier sales", "checkbox")
-            press(page, "Save changes")
-            warns(page, "seats_lost", "17")
+            warns(page, "seats_missing", "17")
             agree(page)
             follow(page, "Cluster")
             says(page, card("hall"), "17")

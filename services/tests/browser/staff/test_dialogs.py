@@ -130,7 +130,7 @@ def test_an_order_that_changes_during_the_question_is_kept(
 
 
 def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: RunningStore) -> None:
-    """Below level 6 a change of stock counts as news, and the dialog offers no deduction."""
+    """Below level 6, items have no revisions."""
     hall = new_item(store, stock=100)
     item = new_item(store, stock=50, uses={hall: 1})
     order(store, item, 17)
@@ -145,8 +145,6 @@ def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: Runnin
         enter(page, **{"units-1": 3})
         press(page, "Save changes")
         warns(page, "seats_missing", "34 ")
-        store.write("PATCH", f"v1/items/{item}", {"restock": 1})
-        page.locator(REVIEWED).check()
         with page.expect_request(lambda each: each.method == "PATCH") as sent:
             agree(page)
         assert sent.value.post_data_json == {"uses": {hall: 3}}

@@ -104,14 +104,6 @@ def test_each_kind_of_effect_is_shown(browser: Browser, store: RunningStore) -> 
     assert store.get("v1/items")["items"] == before
 
 
-def test_orders_that_cannot_be_counted_are_a_warning(browser: Browser, address: str) -> None:
-    """The fake store's upgrade is not finalized."""
-    with browser.visit(f"{address}?view=item&id=1", shows=".tiles dd") as page:
-        choose_uses(page, {"2": 1})
-        press(page, SAVE)
-        warns(page, "unchecked")
-
-
 @pytest.mark.acceptance
 def test_only_a_previewed_change_can_be_sent(browser: Browser, store: RunningStore) -> None:
     """The preview is late, then fails, and then an order makes the change harmful."""

@@ -221,3 +221,22 @@ def test_free_goods_run_no_event(browser: Browser, store: RunningStore) -> None:
         page.goto(f"{store.address}?view=item&id=studio")
         says(page, '[aria-label="Ticket types"] a', "catered")
         assert page.locator(".elsewhere").count() == 0
+
+
+def test_only_a_capacity_without_uses_makes_a_room(browser: Browser, store: RunningStore) -> None:
+    """A ticket with an own limit and a free item with a stock are no rooms, on any page."""
+    add_room(store, "disputed-hall", "disputed-ticket", capacity=30)
+    badge = {"item": "disputed-badge", "price": 0, "stock": 50, "on_sale": False}
+    visitor = {"item": "disputed-visitor", "price": 1, "uses": {"disputed-badge": 1}}
+    store.write("POST", "v1/items", {"items": [badge, visitor]})
+    with signed_in(browser, store, "view=items&q=disputed") as page:
+        says(page, "tbody", "Shared stock")
+        boxes = [each.get_attribute("value") for each in page.locator("tbody input").all()]
+        assert boxes == ["disputed-ticket", "disputed-badge", "disputed-visitor"]
+        picture(page, "staff-rooms-and-goods")
+        for item in ("disputed-ticket", "disputed-badge"):
+            page.goto(f"{store.address}?view=item&id={item}")
+            page.wait_for_selector(".command")  # it appears after the ticket types
+            assert page.locator('[aria-label="Guest list"]').is_hidden()
+        page.goto(f"{store.address}?view=item&id=disputed-visitor")
+        page.wait_for_selector('[label="Goods"] [value="disputed-badge"]', state="attached")

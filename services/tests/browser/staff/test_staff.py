@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import uuid
 from collections.abc import Iterator
 from typing import Any
 from unittest.mock import ANY
-from urllib.parse import quote
 
 import pytest
 
@@ -27,8 +25,6 @@ from tests.browser.staff.staff import (
     rows_are,
 )
 from tests.browser.test_outcomes import FOREIGN
-from tests.support.fakes.fake_ui import FakeFrontend
-from tests.support.in_memory.frontend import TOKEN
 
 MARKUP = '<img src=x onerror=alert(1)> & "#?'
 SUBMIT_IN_AN_HOUR = """() => {
@@ -255,15 +251,6 @@ def test_an_expired_hold_is_not_revived(browser: Browser, store: RunningStore) -
         assert sent == []
 
 
-def test_purchases_from_an_earlier_release_arrive(browser: Browser, store: RunningStore) -> None:
-    """Its page moves to `/`, which is no longer the page that keeps purchases."""
-    line = {"item": "filler-1", "quantity": 1, "price": 1250, "side": "buy", "at": 0}
-    moved = quote(json.dumps({"open": [{"key": "a" * 32, **line}]}))
-    with browser.visit(f"{store.address}#moved={moved}", shows="#picture") as page:
-        page.locator("#tab-mine").click()
-        says(page, "#view-mine li", "filler-1")
-
-
 def test_the_sale_opens_when_the_countdown_ends(browser: Browser, store: RunningStore) -> None:
     """The next opening is found in a large catalog, and the chart's choices are in the URL."""
     item = new_item(store, title="Encore", sale_starts_at="2039-01-01T00:00:00Z")
@@ -290,11 +277,10 @@ def restock(page: Any) -> None:
     page.keyboard.press("Enter")
 
 
-def test_no_foreign_response_settles_a_change(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """A gateway forwards each attempt and replaces its response. The store is not finalized."""
-    with browser.visit(f"{address}?view=item&id=1", shows=".tiles dd") as page:
+def test_no_foreign_response_settles_a_change(browser: Browser, store: RunningStore) -> None:
+    """A gateway forwards each attempt and replaces its response."""
+    item = new_item(store)
+    with signed_in(browser, store, f"view=item&id={item}") as page:
         responses = [*FOREIGN, {"status": 200, "json": {"number": 1, "state": "held"}}]
 
         def replace(route: Any) -> None:
@@ -303,29 +289,36 @@ def test_no_foreign_response_settles_a_change(
             route.fetch()
             return route.fulfill(**responses.pop())
 
-        page.route("**/v1/items/1", replace)
+        page.route(f"**/v1/items/{item}", replace)
         restock(page)
         page.wait_for_selector(f'{NOTICE}:is([data-state="done"], [data-state="rejected"])')
         assert responses == []
-        figures_are(page, Remaining="1,008")
-    assert fake.store.stock["1"] == 998 + 10
+        figures_are(page, Remaining="20")
+    assert store.get(f"v1/items/{item}")["stock"] == 20
 
 
 def test_a_change_outlasts_a_reload_and_blocks_another(
-    browser: Browser, fake: FakeFrontend, address: str
+    browser: Browser, store: RunningStore
 ) -> None:
     """It is applied once, however many of its responses are lost."""
-    fake.lost_answers, fake.needs_token = 10**6, True
-    with browser.visit(f"{address}?view=item&id=6", shows=GATE) as page:
-        staff.sign_in(page, TOKEN)
+    item, is_lost = new_item(store), True
+
+    def lose(route: Any) -> None:
+        if route.request.method != "PATCH" or not is_lost:
+            return route.fallback()
+        route.fetch()
+        return route.abort()
+
+    with signed_in(browser, store, f"view=item&id={item}") as page:
+        page.route(f"**/v1/items/{item}", lose)
         restock(page)
         reaches(page, NOTICE, "retrying")
         page.reload()
         press(page, "Restock")
         page.wait_for_selector("#notice:focus")
-        fake.lost_answers = 0
+        is_lost = False
         reaches(page, NOTICE, "done")
-    assert fake.store.stock["6"] == 10
+    assert store.get(f"v1/items/{item}")["stock"] == 20
 
 
 def test_a_change_moves_to_the_next_frontend(browser: Browser, tmp_path: Any) -> None:

@@ -6,7 +6,6 @@ import pytest
 from msgspec.structs import replace
 
 from tests.browser.browsing import BUY, SAID, Browser, ordered, reaches, says
-from tests.browser.shopping import lists, search
 from tests.support.fakes.fake_ui import FakeFrontend
 from tests.support.fakes.scripted_cluster import Document
 
@@ -31,22 +30,25 @@ def fake() -> Unfinalized:
 
 
 @pytest.mark.parametrize("level", [2, None])
-def test_buying_and_searching_work(
+def test_buying_works_and_a_search_asks_to_finalize(
     browser: Browser, fake: Unfinalized, address: str, level: int | None
 ) -> None:
     """If the level is unknown, the UI falls back after `feature-not-enabled`."""
     fake.level = level
-    seats = list(fake.store.items)[7:]
     with browser.visit(address) as page:
-        search(page, "balcøny SÉAT", *seats[:20])
-        page.locator("#more").click()
-        lists(page, *seats[20:])
-        page.locator(BUY).last.click()
+        page.locator(BUY).first.click()
         ordered(page, 1)
-        search(page, "zebra")
-        reaches(page, "#nothing", "no-match")
-    assert [order.item for order in fake.store.sales] == [seats[-1]]
+        page.locator("#find").fill("balcony")
+        says(page, "#progress", "finalize")
+    assert [order.item for order in fake.store.sales] == ["1"]
     assert len({key for *_, key in fake.requests}) == 1
+
+
+def test_an_item_page_asks_to_finalize(browser: Browser, address: str) -> None:
+    """It needs the sales figures."""
+    with browser.visit(f"{address}?view=item&id=1", shows=".problem[data-state]") as page:
+        says(page, ".problem", "finalize")
+        assert page.get_by_role("button", name="Restock").count() == 0
 
 
 def test_the_cart_appears_when_the_upgrade_is_finalized(

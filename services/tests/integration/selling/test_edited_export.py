@@ -7,11 +7,11 @@ from itertools import count
 import pytest
 
 from emporium import Client, StoreError
-from emporium.admin.importing import item_import, store_items, write_order
+from emporium.admin.importing import item_import, write_order
 from emporium.admin.importing.item_export import exported_pages
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -67,7 +67,7 @@ class Shop:
             lines = [columns, *([row[name] for name in columns] for row in rows)]
             csv.writer(out, delimiter=";", lineterminator="\n").writerows(lines)
             text = out.getvalue()
-        file = reader.parse(text, "file", ReadOptions(is_import=True, capacities=True))
+        file = reader.parse(text, "file", ReadOptions(is_import=True))
         return item_import.ItemImport(self.client, file, set_stock=set_stock)
 
     def load(self, text="", **options):
@@ -115,11 +115,8 @@ def test_all_conflicts_are_listed(shop):
     assert [each for each in rows if each not in str(error.value)] == [same]
 
 
-@pytest.mark.parametrize("has_revisions", [True, False])
-def test_an_edited_stock_is_added_once(shop, has_revisions, monkeypatch):
+def test_an_edited_stock_is_added_once(shop):
     """A new hold is no conflict, and sales can bring back the exported number."""
-    if not has_revisions:  # as at an older feature level
-        monkeypatch.setattr(store_items, "sales_of", lambda *_: iter(()))
     mug = shop.add("mug")
     shop.export()[mug]["stock"] = "15"
     assert shop.run("buy", f"{mug}:2", "--hold=600") == 0
@@ -232,7 +229,7 @@ def test_both_commands_write_an_editable_file(shop, tmp_path):
     shop.client.buy(gig, 10)
     for path in files:
         assert (shop.run("import", path, "--set-stock", "--strict"), shop.stock(gig)) == (0, 0)
-        items = reader.read(path, ReadOptions(capacities=True)).items
+        items = reader.read(path, ReadOptions()).items
         assert [each.item for each in items] == [each.item for each in shop.client.items()]
     text = files[1].read_text()
     assert shop.load(text.replace(",title,", ",,", 1).replace("\n0017,", "\n17,")) == {}

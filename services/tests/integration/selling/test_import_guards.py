@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from emporium.core.contracts.rules.attributes import OCCUPANCY_LEVEL
 from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.staff_desk import Desk
 
@@ -31,9 +32,11 @@ class Shop(Desk):
 @pytest.fixture
 def shop(request, tmp_path, run, monkeypatch):
     """Everything except tea has sales. The parameter is the feature level."""
-    shop = Shop(tmp_path / "file", run, monkeypatch, getattr(request, "param", levels.NEWEST))
+    level = getattr(request, "param", levels.NEWEST)
+    shop = Shop(tmp_path / "file", run, monkeypatch, level)
     with shop.client:
-        for text in (GOODS, ROOMS, TICKETS):
+        rooms = ROOMS if level >= OCCUPANCY_LEVEL else ROOMS.replace("capacity", "stock")
+        for text in (GOODS, rooms, TICKETS):
             shop.load(text)
         assert shop.client.place_order({"gig": 10, "mug": 3, "jazz": 15, "rock": 15}).number
         yield shop
@@ -69,11 +72,11 @@ def test_every_import_is_shown_and_needs_consent(shop, file, options, shown, war
 
 @pytest.mark.parametrize("shop", [6], indirect=True)
 def test_a_capacity_does_not_become_the_free_seats_of_an_older_store(shop):
-    """Without sales, both numbers are the same."""
-    for options, code in (("", 0), ("--set-stock", 1)):
-        output = shop.load("sku,Capacity\nbig,80", options, code)
-        assert "finalize" in output and "--set-stock" not in output
-    shop.load("sku,Capacity\ntea,80")
+    """The import asks to finalize, unless the column is named as the stock."""
+    for options in ("", "--set-stock"):
+        assert "finalize" in shop.load("sku,Capacity\nbig,80\ntea,80", options, 1)
+    assert shop.client.lookup("tea").stock == 40
+    shop.load("sku,Capacity\ntea,80", "--set-stock --column stock=Capacity")
     assert shop.client.lookup("tea").stock == 80
 
 

@@ -19,7 +19,7 @@ from emporium import Client, Order
 from emporium.admin.importing.item_import import ItemImport
 from emporium.contracts.csv_table import csv_lines
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 from emporium.lab.checkers.orders import in_full
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.readiness import status_of

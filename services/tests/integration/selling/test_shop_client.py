@@ -8,7 +8,7 @@ import pytest
 from emporium import AsyncClient, Client, Line, Refused, RejectedError
 from emporium.admin.importing.item_import import MAX_BATCH_ITEMS, ItemImport
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import write_json
 

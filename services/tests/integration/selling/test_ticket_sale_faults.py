@@ -12,7 +12,6 @@ from stripe import WebhookSignature
 
 from emporium import Client
 from emporium.lab.cluster.local import LocalCluster
-from emporium_tools.releases import checkout
 from tests.support.processes.ticket_shop import (
     EXAMPLES,
     TicketShop,
@@ -27,18 +26,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 SEATS = 16
 PRICES = {"early": 19900, "regular": 29900, "student": 9900}
-OLD_SDK = """
-import os, emporium
-assert emporium.__file__.startswith(os.environ["PYTHONPATH"])
-with emporium.Client(os.environ["FRONTENDS"].split(","), token=os.environ["SELL_TOKEN"]) as store:
-    before = store.lookup("hall").stock
-    hold = store.place_order({"student": 1}, "old", 600)
-    assert store.confirm(hold.number, hold.request_id).state == "confirmed"
-    assert store.lookup("hall").stock == before - 1
-    refused = store.place_order({"regular": before}, "greedy")
-    assert (refused.reason, refused.item) == ("out_of_stock", "hall"), refused
-    print(*(f"{each.number}:{each.state}" for each in store.orders()))
-"""
 
 
 @pytest.fixture
@@ -99,7 +86,7 @@ def test_every_payment_ends_with_tickets_or_a_refund(cluster, store, shop, tmp_p
     assert tickets(store, customer_of(slow)) == {"regular": 2}
     check_payments(store, shop)
     check_hall(store)
-    check_consumers(store, shop, tmp_path)
+    check_consumer(store, shop, tmp_path)
     shown = repr(shop.responses) + repr(shop.stripe.saved) + shop.log.read_text()
     assert [each.number for each in store.orders() if each.request_id in shown] == []
 
@@ -216,18 +203,8 @@ def check_hall(store):
     assert store.lookup("hall").stock == SEATS - seats[-1]
 
 
-def check_consumers(store, shop, directory):
-    """Release 92a41824's SDK buys, and both its consumer and the current one rebuild the stock."""
-    release = checkout("92a41824")
-    old = shop.environment | {"PYTHONPATH": str(release / "services")}
-
-    def python(environment, *arguments):
-        command = [sys.executable, *arguments]
-        return subprocess.check_output(command, env=environment, text=True, timeout=120)
-
-    store.change("hall", limit_per_customer=0)
-    listed = python(old, "-c", OLD_SDK).split()
-    assert listed == [f"{each.number}:{each.state}" for each in store.orders()]
+def check_consumer(store, shop, directory):
+    """The consumer rebuilds the stock and the guest list."""
     stock = {f"{each.item}: {each.stock} available" for each in store.items() if each.stock < 10**6}
     guests = {
         f"order {order.number}: {order.customer}, {line.quantity} x {line.item}"
@@ -235,9 +212,6 @@ def check_consumers(store, shop, directory):
         for line in order.lines
         if order.state == "confirmed"
     }
-    output = python(shop.environment, EXAMPLES / "consumer.py", directory / "new.db")
+    command = [sys.executable, EXAMPLES / "consumer.py", directory / "events.db"]
+    output = subprocess.check_output(command, env=shop.environment, text=True, timeout=120)
     assert {x for x in output.splitlines() if not x.startswith("events")} == stock | guests
-    output = python(old, release / "docs/ticket_sale/consumer.py", directory / "old.db")
-    # That consumer does not know used lines, so it also lists each order's seats in the hall.
-    lines = {x for x in output.splitlines() if not x.startswith("events")}
-    assert {x for x in lines if not x.endswith(" x hall")} == stock | guests

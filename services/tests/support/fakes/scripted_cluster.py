@@ -39,7 +39,7 @@ class ScriptedCluster:
         self.request_timeout_ms = 5_000
         self.dead = False  # it answers nobody any more
         self.stopped_since: int | None = None
-        self.health: Document | None = None  # None: an older release, without the field
+        self.health: Document = {"selling": True, "reason": "", "problems": [], "via": {}}
         self.modes = dict.fromkeys(GROUPS, "primary-backup")
         self.needs_token = False  # for the operator's routes
         self.kubectl: str | None = None
@@ -164,7 +164,8 @@ class ScriptedCluster:
             ],
             "frontends": self.frontends,
             "leaders": leaders,
-            **({"health": self.health} if self.health else {}),
+            "health": self.health,
+            "feature_level": 1,
             "nominated": {},
             "modes": self.modes,
             "edition": "bookstore",

@@ -9,9 +9,11 @@ import pytest
 from emporium import ReadItem
 from emporium.admin.importing.import_plan import plan_import
 from emporium.core.contracts.rules.extended import item_values
-from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ItemFile, ReadOptions
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.editions.item_files.options import ReadOptions
 from emporium.local.errors import LocalError
 
 TEN = "2030-05-04T10:00:00+02:00"

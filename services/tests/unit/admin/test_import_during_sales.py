@@ -11,7 +11,7 @@ from emporium.admin.importing.item_import import ItemImport
 from emporium.cli.commands.shop import import_items
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 
 
 class FakeStore:
@@ -30,12 +30,14 @@ class FakeStore:
 
     def get(self, path, _deadline_s=None):
         if path == "/v1/cluster":
-            return {}
+            return {"feature_level": 4}
         if not self.has_audit:
             raise StoreError("timed out")
         item, cursor = {"": "aa", "a": "bb", "b": ("c", None)}[path.partition("after=")[2]]
         return {
-            "items": [{"item": item, "first": 4, "restocked": 1, "stock": 5, "bought": 0}],
+            "items": [
+                {"item": item, "first": 4, "restocked": 1, "stock": 5, "bought": 0, "sold": 0}
+            ],
             "next": cursor,
         }
 
@@ -87,11 +89,14 @@ def test_a_conflict_does_not_undo_the_sales_during_an_import():
     assert [each.stock for each in store.items()] == [1, 0, 5]
 
 
-def test_an_unfinalized_store_gets_no_part_of_a_file_with_uses(tmp_path, capsys, monkeypatch):
+@pytest.mark.parametrize("text", ["uses\na,2,\nb,2,a:1", "Capacity\na,2,\nhall,2,30"])
+def test_an_unfinalized_store_gets_no_part_of_a_file_with_newer_fields(
+    text, tmp_path, capsys, monkeypatch
+):
     """It would accept the first batch and reject the second."""
     store, path = FakeStore(), tmp_path / "new.csv"
     store.before_write = pytest.fail
     monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(store))
-    path.write_text("sku,price,uses\na,2,\nb,2,a:1\n")
+    path.write_text(f"sku,price,{text}")
     assert main(["import", str(path)]) == 1
     assert "finalize" in capsys.readouterr().err

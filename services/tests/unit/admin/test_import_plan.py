@@ -6,9 +6,10 @@ import pytest
 
 from emporium import ReadItem
 from emporium.admin.importing import import_plan
-from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 from emporium.local.errors import LocalError
 
 KITE = ReadItem(
@@ -198,5 +199,5 @@ def test_an_active_product_does_not_reopen_a_closed_sale():
 )
 def test_raising_the_stock_after_sales_has_a_warning(stock, set_stock, has_sales, lines):
     """The file can predate the sales."""
-    options = {"set_stock": set_stock, "has_sales": lambda _: has_sales}
+    options = {"set_stock": set_stock, "supply": lambda item: item.stock + item.held + has_sales}
     assert warned(f"sku,stock\nk,{stock}", KITE, **options) == lines

@@ -10,10 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from emporium.core.ops.text_files import FileError
 from emporium.editions import OURS, EditionError, find_edition
 from emporium.editions.files import (
-    MOST_ITEMS,
-    FileError,
     items_as_lines,
     items_as_table,
     parse_config,
@@ -185,7 +184,6 @@ def test_a_bad_line_is_named_with_its_number(text: str, said: str) -> None:
 
 def test_too_many_items_are_refused(monkeypatch) -> None:
     """The data set has to fit into one entry."""
-    assert MOST_ITEMS == 100_000
     monkeypatch.setattr("emporium.editions.item_files.reader.MAX_ITEMS", 3)
     lines = [f"init,{number},1,1,t,x\n" for number in range(4)]
     assert len(parse_items("".join(lines[:3]))) == 3

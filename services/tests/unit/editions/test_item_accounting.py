@@ -80,7 +80,7 @@ def test_every_displayed_name_is_read_back(field):
     cell = "yes" if field.default is False else CELLS[field.kind.metavar]
     stock = cell if field.name == "capacity" else 1
     rows = f"\na,{stock},1,{cell},A\nhall,1,1,,H"
-    items = parsed(f"sku,stock,price,{field.name},title{rows}", capacities=True).items
+    items = parsed(f"sku,stock,price,{field.name},title{rows}").items
     assert item_values(items[0])[field.name] != field.default
     print_items(Console(table := io.StringIO()), items)
     for header in (
@@ -89,7 +89,7 @@ def test_every_displayed_name_is_read_back(field):
         ),
         f"Id,Stock,Price (€),{field.label},Title",
     ):
-        assert parsed(header + rows, strict=True, capacities=True).items == items
+        assert parsed(header + rows, strict=True).items == items
     assert parsed(items_as_lines(items), strict=True).items == items
     assert field.name in ITEM_COLUMNS
 

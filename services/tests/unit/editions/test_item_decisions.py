@@ -2,9 +2,10 @@
 
 import pytest
 
-from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 
 
 def parsed(text, **options):

@@ -4,25 +4,24 @@ import pytest
 
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
-from emporium.editions.files import FileError, items_as_lines, parse_items
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 
 LATER = "2040-01-01T10:00:00Z"
 
 
 def read(text, **options):
     """The file, as a new store reads it."""
-    return reader.parse(text, "file", ReadOptions(**{"capacities": True} | options))
+    return reader.parse(text, "file", ReadOptions(**options))
 
 
 @pytest.mark.parametrize(
     ("text", "options", "quantities"),
     [
         ('Capacity\na,1,"1,200"\nb,1,0\nc,1,sold out', {}, [(1200, 1200), (0, 0), (0, None)]),
-        ("Capacity\na,1,80", {"capacities": False}, [(80, None)]),
         ("Seats\na,1,80", {"columns": {"capacity": "Seats"}}, [(80, 80)]),
-        ("Seats\na,1,80", {"columns": {"capacity": "Seats"}, "capacities": False}, [(80, None)]),
         ("Capacity\na,1,80", {"columns": {"stock": "Capacity"}}, [(80, None)]),
         ("Capacity\na,1,500 ml", {"stock": 3}, [(3, None)]),
         ("Units,Capacity\na,1,,80\nb,1,5,\nc,1,9,9", {}, [(80, 80), (5, None), (9, 9)]),
@@ -163,7 +162,6 @@ def test_rooms_and_tickets_load_without_a_warning_and_are_written_back():
     ("rows", "options", "stock"),
     [
         ("a,,1,,hall", {"stock": 3}, 3),
-        ("a,,1,,hall", {"capacities": False}, 0),
         ("a,,1,sold out,hall", {}, 0),
         ("p,,1,90,hall\na,p,,,", {}, 0),
     ],

@@ -4,14 +4,14 @@ from datetime import datetime
 
 import pytest
 
-from emporium.editions.files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 from tests.unit.editions.test_item_accounting import TIME, rules
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 from tests.unit.editions.test_workbooks import ods
 
-IMPORT = {"is_import": True, "capacities": True}
+IMPORT = {"is_import": True}
 
 
 def stamp(text):

@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from emporium.contracts.activity import InitialItem
-from emporium.editions.files import FileError, items_as_lines
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ItemFile, ReadOptions
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.editions.item_files.options import ReadOptions
 
 SETTING = "--price-decimals"
 

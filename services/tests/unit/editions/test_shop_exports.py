@@ -4,9 +4,9 @@ from dataclasses import astuple
 
 import pytest
 
-from emporium.editions.files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium.editions.item_files.options import ReadOptions
 
 SHOPIFY_ROWS = """
 kite,Box Kite,Outdoor,active,Red,S,,2,9.50,12,a.jpg

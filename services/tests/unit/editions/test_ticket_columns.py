@@ -3,16 +3,14 @@
 import pytest
 
 from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
-from emporium.editions.files import parse_items
 from tests.unit.editions.test_item_accounting import STAMP, TIME, rules
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 
-SHOP = {"capacities": True}
-IMPORT = {"capacities": True, "is_import": True}
+IMPORT = {"is_import": True}
 HALL = (("hall", 1),)
 
 
-@pytest.mark.parametrize("options", [SHOP, IMPORT])
+@pytest.mark.parametrize("options", [{}, IMPORT])
 @pytest.mark.parametrize("room", ["Room", "ROOMS", "Room id", "Room or goods", "Uses"])
 @pytest.mark.parametrize("limit", ["Own limit", "own_limit", "Quota"])
 def test_a_ticket_has_its_room_and_own_limit(room, limit, options):
@@ -35,12 +33,6 @@ def test_a_ticket_has_its_room_and_own_limit(room, limit, options):
 def test_an_own_limit_needs_no_other_column(text, capacities):
     """The room may be in the store."""
     assert rules(text, "capacity", strict=True, **IMPORT) == capacities
-
-
-def test_an_own_limit_is_the_stock_of_a_store_without_capacities():
-    """So is a capacity."""
-    items = parse_items("Id,Price,Capacity,Room,Own limit\nhall,0,30,,\nearly,10,,hall,5")
-    assert [each.stock for each in items] == [30, 5]
 
 
 @pytest.mark.parametrize(
@@ -67,13 +59,13 @@ def test_a_room_may_have_a_price_and_a_stock():
 
 def test_a_room_of_the_store_is_read():
     """Only the store knows that `sun` is a room, and `kitchen` is not."""
-    stored = parsed("id,price,stock,capacity\nsun,,,40\nkitchen,900,3,", **SHOP).items
+    stored = parsed("id,price,stock,capacity\nsun,,,40\nkitchen,900,3,").items
     text, options = "Id,Room,Price,Capacity\na,{},20,40", IMPORT | {"stored_items": lambda: stored}
     assert rules(text.format("sun"), "uses", **options) == [(("sun", 1),)]
     assert rules(text.format("kitchen"), "uses", **options) == [()]
 
 
-@pytest.mark.parametrize("options", [SHOP, IMPORT])
+@pytest.mark.parametrize("options", [{}, IMPORT])
 @pytest.mark.parametrize(
     "text",
     [
@@ -117,8 +109,8 @@ def test_a_sale_window_has_several_names(field, header):
 def test_a_row_shows_that_it_is_a_ticket(header, cells):
     """Beside goods with a date, the column may be about discounts."""
     text = f"Id,Price,{header},Sale end date\nhall,0,,\nquiz,15,{cells},{TIME}"
-    assert rules(text, "sale_ends_at", **SHOP) == [0, STAMP]
-    assert error_of(f"{text}\nmug,9,,{TIME}", **SHOP).startswith("f:3: Sale end date: ")
+    assert rules(text, "sale_ends_at") == [0, STAMP]
+    assert error_of(f"{text}\nmug,9,,{TIME}").startswith("f:3: Sale end date: ")
 
 
 @pytest.mark.parametrize("price", ["", "0"])
@@ -126,14 +118,14 @@ def test_a_row_shows_that_it_is_a_ticket(header, cells):
 def test_a_ticket_with_a_stock_may_name_its_room_in_any_column(price, cell):
     """It would sell beside the room's other tickets."""
     text = f"id,title,price,capacity,stock,Location\nhall,Main hall,{price},40,,\na,A,9,,40,{cell}"
-    assert error_of(text, **SHOP).startswith("f:3: Location: ")
+    assert error_of(text).startswith("f:3: Location: ")
 
 
 @pytest.mark.parametrize("row", ["kit,0,,9,no", "kit,20,9,,yes"])
 def test_goods_may_name_an_item_that_is_no_room_with_a_capacity(row):
     """It is a placeholder, or an event that is sold by itself."""
     text = f"id,price,capacity,stock,on_sale,Related\n{row},\nmug,9,,40,yes,kit"
-    assert values(text, "item", **SHOP) == ["kit", "mug"]
+    assert values(text, "item") == ["kit", "mug"]
 
 
 TICKETS = "Id,Title,Price,Capacity,Uses,{}\nhall,Great Saloon,,30,,\nearly,Early,10,{}"
@@ -157,11 +149,11 @@ TICKETS = "Id,Title,Price,Capacity,Uses,{}\nhall,Great Saloon,,30,,\nearly,Early
 def test_a_rule_in_an_unused_column_stops_the_file(header, cells, field):
     """The message names the cell, and the options that decide."""
     text = TICKETS.format(header, cells)
-    message = error_of(text, **SHOP)
+    message = error_of(text)
     assert message.startswith(f"f:3: {header}: ")
     assert {"capacity": "Own limit"}.get(field, field) in message.splitlines()[0]
-    assert len(values(text, "item", ignored_columns=(header,), **SHOP)) == 2
-    assert values(text, "item", skip_invalid=True, **SHOP) == ["hall"]
+    assert len(values(text, "item", ignored_columns=(header,))) == 2
+    assert values(text, "item", skip_invalid=True) == ["hall"]
 
 
 @pytest.mark.parametrize(
@@ -177,7 +169,7 @@ def test_a_rule_in_an_unused_column_stops_the_file(header, cells, field):
 )
 def test_a_column_that_describes_a_ticket_stops_nothing(header, cells):
     """Such files loaded correctly in 0.6.0."""
-    assert values(TICKETS.format(header, cells), "item", **SHOP) == ["hall", "early"]
+    assert values(TICKETS.format(header, cells), "item") == ["hall", "early"]
 
 
 @pytest.mark.parametrize(
@@ -190,21 +182,21 @@ def test_a_column_that_describes_a_ticket_stops_nothing(header, cells):
 )
 def test_goods_are_not_taken_for_tickets(text):
     """A bundle has no own limit, and the dates are those of a discount or a delivery."""
-    assert len(values(text, "item", **SHOP)) == 2
-    assert rules(text, "sale_starts_at", **SHOP) == rules(text, "sale_ends_at", **SHOP) == [0, 0]
+    assert len(values(text, "item")) == 2
+    assert rules(text, "sale_starts_at") == rules(text, "sale_ends_at") == [0, 0]
 
 
 def test_a_room_beside_other_used_items_is_not_dropped():
     """The form of 0.6.0 had both fields."""
     text = "Id,Price,Capacity,Stock,Room,Uses\nhall,,9,,,\nlunch,5,,9,,\na,1,,,hall,lunch"
-    assert error_of(text, **SHOP).startswith("f:4: Room: ")
+    assert error_of(text).startswith("f:4: Room: ")
 
 
 @pytest.mark.parametrize("header", ["Room 2", "Second room", "Uses 2", "Other hall"])
 def test_a_second_room_is_not_dropped(header):
     """The pass would oversell Sunday."""
     text = f"Id,Capacity,Price,Room,{header}\nsat,10,,,\nsun,2,,,\npass,,50,sat,sun"
-    assert error_of(text, **SHOP).startswith(f"f:4: {header}: ")
+    assert error_of(text).startswith(f"f:4: {header}: ")
 
 
 @pytest.mark.parametrize("room", ["Room or goods", "Room", "Uses"])
@@ -212,15 +204,15 @@ def test_the_units_of_a_room_are_no_stock(room):
     """A ticket for two would take one seat. If the cell has its units, the column is the stock."""
     text = f"Id,Capacity,Price,{room},Units\nhall,10,,,\npair,,50,{{}},2"
     assert "hall:2" in error_of(text.format("hall"), **IMPORT)
-    assert values(text.format("hall:2"), "stock", **SHOP) == [10, 2]
+    assert values(text.format("hall:2"), "stock") == [10, 2]
 
 
 def test_unused_seats_may_be_those_of_one_ticket():
     """As an own limit, they would leave the pair one seat."""
-    assert "hall:2" in error_of(TICKETS.format("Seats", ",hall,2"), **SHOP)
+    assert "hall:2" in error_of(TICKETS.format("Seats", ",hall,2"))
 
 
-@pytest.mark.parametrize("options", [SHOP, IMPORT])
+@pytest.mark.parametrize("options", [{}, IMPORT])
 def test_the_title_of_a_room_leads_to_its_id(options):
     """Ignoring the column would oversell the room."""
     text = "Id,Title,Capacity,Price,Room,Own limit\nh1,Big hall,10,,,\na,A,,25,Big hall,3"
@@ -233,4 +225,4 @@ def test_the_title_of_a_room_leads_to_its_id(options):
 def test_a_totals_row_sums_each_column_by_itself(total):
     """The own limits are no part of the sum of the capacities."""
     text = f"Id,Price,Capacity,Room,Own limit\nhall,,90,,\na,20,,hall,\nb,10,,hall,5\n{total}"
-    assert values(text, "item", **SHOP) == ["hall", "a", "b"]
+    assert values(text, "item") == ["hall", "a", "b"]

@@ -4,11 +4,11 @@ import zipfile
 
 import pytest
 
-from emporium.editions.files import FileError
+from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
 from emporium.editions.item_files.formats import workbook_script as script
 from emporium.editions.item_files.formats.workbook import read_table
+from emporium.editions.item_files.options import ReadOptions
 
 STYLES = (
     '<styleSheet><numFmts><numFmt numFmtId="164" formatCode="0000"/>'

@@ -22,13 +22,14 @@ from emporium.cli.shared.amounts import decimals_of
 from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
-from emporium.client.http_client import DEADLINE_S, Client, StoreError
+from emporium.client._calls import DEADLINE_S
+from emporium.client.http_client import Client, StoreError
 from emporium.core.contracts.messages.events import CONFIRMED, HELD
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.ops.terminal import plural
 from emporium.local.errors import LocalError
 
-_LEVEL: Final = 5  # the feature level that adds replacements, `if_state` and order histories
+_LEVEL: Final = 7  # the feature level at which a hold's replacement can keep its deadline
 
 
 def register(commands: Commands) -> None:
@@ -64,8 +65,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
     with operator_of(arguments, DEADLINE_S) as store, ExitStack() as stack:
         on_sale = [each for each in items if store.lookup(each).on_sale]
-        level, decimals = level_of(store), decimals_of(store)
-        _check_level(level)
+        decimals = decimals_of(store)
+        _check_level(level_of(store))
         users = active_users(store, items, holds_only=arguments.holds_only)
         _check_users(users, status, allowed=arguments.direct_only)
         closing = [] if arguments.holds_only else on_sale
@@ -91,7 +92,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
             stack.enter_context(_advising_repeat(status))
             _take_off_sale(store, closing, status)
         if writes:
-            job.apply(level)
+            job.apply()
         refunds = job.refunds()
     if arguments.json:
         report = {

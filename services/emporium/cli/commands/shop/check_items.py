@@ -45,8 +45,8 @@ def register(commands: Commands) -> None:
 
 def check_items(arguments: argparse.Namespace, console: Console) -> int:
     """Print or write the items, and report on standard error how they were read."""
-    decimals = getattr(arguments, "price_decimals", DEFAULT_DECIMALS)
-    found = read_item_file(arguments, arguments.topic, decimals=decimals, capacities=True)
+    decimals = arguments.price_decimals
+    found = read_item_file(arguments, arguments.topic, decimals=decimals)
     if arguments.output:
         write_new(Path(arguments.output), items_as_lines(found.items, decimals))
     else:

@@ -21,7 +21,8 @@ from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
 from emporium.cli.shared.shop_output import print_order
-from emporium.client.http_client import Line, Order, OrderOutcome, Refused, Unknown
+from emporium.client.http_client import Line, Order, Refused, Unknown
+from emporium.client.outcomes import OrderOutcome
 from emporium.client.responses import MALFORMED_STATUSES
 from emporium.core.contracts.rules.attributes import EXTENDED_CART_ATTRIBUTES
 from emporium.core.contracts.rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT

@@ -6,7 +6,6 @@ import argparse
 import json
 from typing import Any
 
-from emporium.admin.importing.store_items import level_of
 from emporium.cli.selection.options import add_routes
 from emporium.cli.selection.store_client import operator_of
 from emporium.cli.shared import item_changes, shop_output
@@ -18,11 +17,10 @@ from emporium.client.catalog import item_from, request_item
 from emporium.client.http_client import RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK
 from emporium.core.contracts.preview.prediction import DEDUCT
-from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
+from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.supply_rules import with_defaults
 from emporium.core.ops.config.arguments import whole_number
-from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.local.errors import CommandLineError, LocalError
 
 MOST_PIECES = 1_000_000
@@ -90,16 +88,6 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
     add_json(parser)
 
 
-def cents(text: str) -> int:
-    """Parse a price argument with up to two decimal places into cents."""
-    try:
-        return text_as_cents(text)
-    except ValueError:
-        raise argparse.ArgumentTypeError(
-            f"{text!r} must be an amount such as 12.50, from 0 to {format_price(LARGEST_CENTS)}"
-        ) from None
-
-
 def _item_fields(arguments: argparse.Namespace) -> dict[str, Any]:
     fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
     return fields | values_of(arguments, ITEM_ATTRIBUTES)
@@ -133,7 +121,7 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
 def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     """Change an item, and print it."""
     fields = _item_fields(arguments)
-    deduct = bool(vars(arguments).get("deduct"))
+    deduct = arguments.deduct
     if deduct and not fields["uses"]:
         raise CommandLineError("--deduct needs --uses; a used item has --deduct-earlier-sales")
     if all(value is None for value in fields.values()):
@@ -162,8 +150,7 @@ def restock_item(arguments: argparse.Namespace, console: Console) -> int:
         try:
             item = store.change(name, restock=units)
         except RejectedError as error:
-            has_stock = error.reason == OUT_OF_STOCK and store.lookup(name).capacity is None
-            if has_stock and level_of(store) >= OCCUPANCY_LEVEL:
+            if error.reason == OUT_OF_STOCK and store.lookup(name).capacity is None:
                 command = f"emporium edit-item {name} --capacity N"
                 advice = f"if {name} is a room, run `{command}`, where N counts sold seats too"
                 raise LocalError(str(error), advice) from None

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import shlex
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -14,9 +13,9 @@ from typing import Any
 from msgspec import to_builtins
 
 from emporium.admin.importing.delivery import Delivery
-from emporium.admin.importing.import_plan import ImportPlan, ItemWrite, stock_is_capacity
 from emporium.admin.importing.item_import import ItemImport
 from emporium.admin.importing.store_items import StoreItems, as_file_items, judged
+from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.cli.selection.advice import complete
 from emporium.cli.selection.options import add_routes
 from emporium.cli.selection.store_client import nonempty_text, operator_of
@@ -28,16 +27,13 @@ from emporium.cli.shared.options import Commands, add_json
 from emporium.client.http_client import Client, RejectedError, StoreError
 from emporium.core.contracts.preview.prediction import DEDUCT
 from emporium.core.contracts.preview.records import Preview
-from emporium.core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
-MAX_SHOWN = item_changes.MAX_SHOWN
-# Released scripts look for these effects among the warnings of `--json`, even if they are harmless.
+# The warnings of `--json` list these effects, even if they are harmless.
 _LISTED_EFFECTS = ("sale_opens", "sale_closes", "rule_removed", "retitled")
 _STOCK_OPTIONS = "see --set-stock for a count, or --add-stock for a delivery"
-_FINALIZE = "to set capacities, run `emporium upgrade finalize` and import the file again"
 
 
 def register(commands: Commands) -> None:
@@ -100,10 +96,6 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         cluster = store.get("/v1/cluster")
         decimals = decimals_of(store)
-    level = cluster.get("feature_level", 1)
-    # If the feature level is unknown, assume that the store supports capacities. If it does not, it
-    # rejects the writes that set them.
-    capacities = level is None or level >= OCCUPANCY_LEVEL
     with operator_of(arguments, RETRY_S) as store:
         status.progress("Reading the file")
         topic = arguments.topic or cluster.get("edition", "shop")
@@ -112,23 +104,18 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
             topic,
             is_import=True,
             decimals=decimals,
-            capacities=capacities,
             stored_items=cache(lambda: as_file_items(StoreItems(store).all())),
         )
         status.progress(f"Comparing {len(file.items):,} items with the store")
         job = _job(arguments, store, file, status)
         plan = _plan(job)
-        _check_level(plan, level)
-        lacks_capacities = not capacities and stock_is_capacity(file)
-        if lacks_capacities and "stock" not in dict(arguments.column):
-            _check_sold_units(plan, store, file, level)
         texts = {each.text for each in plan.preview.effects}
         file.warnings.update({text: x for text, x in plan.warnings.items() if text not in texts})
         status.line(complete("\n".join(file.summary())))
         asks = bool(plan.writes) and not arguments.dry_run and item_changes.may_ask(arguments)
         item_changes.show(plan.preview, arguments, console, decimals, asks=asks)
         if asks:
-            item_changes.confirm(plan.preview, lambda: _preview_again(plan, store, level or 0))
+            item_changes.confirm(plan.preview, lambda: _preview_again(plan, store))
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
     unlisted = {each.item for each in writes if [*each.values] == [DEDUCT]}
@@ -146,29 +133,25 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         "invalid": len(file.invalid),
     }
     if isinstance(job, Delivery):
-        is_known = job.is_checked or not arguments.dry_run
-        summary |= {"delivery": job.name, "added_earlier": len(job.repeated) if is_known else None}
+        summary |= {"delivery": job.name, "added_earlier": len(job.repeated)}
     if arguments.json:
         changes = [{"action": _action(each), "item": each.item, **each.values} for each in writes]
         report = {"warnings": _warnings(file, plan), "changes": changes}
         console.line(json.dumps(summary | report | {"preview": to_builtins(plan.preview)}))
     else:
-        advice = complete(_FINALIZE) if lacks_capacities else _STOCK_OPTIONS
-        _print_summary(console, summary, writes, advice)
+        _print_summary(console, summary, writes)
     return 0
 
 
 def _check_delivery_options(arguments: argparse.Namespace) -> None:
-    # An external caller written for an earlier release may pass `arguments` without these options.
-    option = vars(arguments).get
-    if not option("add_stock"):
-        if option("delivery"):
+    if not arguments.add_stock:
+        if arguments.delivery:
             raise CommandLineError("--delivery needs --add-stock")
-    elif option("deduct") or {*dict(arguments.column)} - {"id", "title", "stock"}:
+    elif arguments.deduct or {*dict(arguments.column)} - {"id", "title", "stock"}:
         raise CommandLineError(
             "--add-stock changes only the stock", "omit --deduct, and --column for other fields"
         )
-    elif option("skip_invalid") and not option("delivery"):
+    elif arguments.skip_invalid and not arguments.delivery:
         raise CommandLineError(
             "--add-stock with --skip-invalid needs --delivery NAME",
             "use the same name for the corrected file, so that only the skipped rows are added",
@@ -178,11 +161,10 @@ def _check_delivery_options(arguments: argparse.Namespace) -> None:
 def _job(
     arguments: argparse.Namespace, store: Client, file: ItemFile, status: Console
 ) -> ItemImport | Delivery:
-    option = vars(arguments).get
-    skips, deduct = bool(option("skip_invalid")), bool(option("deduct"))
-    if option("add_stock"):
+    skips, deduct = arguments.skip_invalid, arguments.deduct
+    if arguments.add_stock:
         job: ItemImport | Delivery = Delivery(
-            store, file, option("delivery") or "", skip_invalid=skips
+            store, file, arguments.delivery or "", skip_invalid=skips
         )
     else:
         job = ItemImport(
@@ -202,38 +184,14 @@ def _plan(job: ItemImport | Delivery) -> ImportPlan:
         raise
 
 
-def _check_level(plan: ImportPlan, level: int | None) -> None:
-    """Check the feature level for all writes at once. Otherwise the store might accept the first
-    batches, and reject a later batch that needs a higher level."""
-    for each in EXTENDED_ITEM_ATTRIBUTES:
-        if level and level < each.level and any(each.name in w.values for w in plan.writes):
-            raise LocalError(
-                f"{each.name} needs feature level {each.level}, but the store has level {level}",
-                "run `emporium upgrade finalize` first; nothing was written",
-            )
-
-
-def _check_sold_units(plan: ImportPlan, store: Client, file: ItemFile, level: int) -> None:
-    """A capacity counts the sold units too, so it must not become the stock of an item with any."""
-    items = StoreItems(store)
-    for name, values, before in plan.writes:
-        if before and values.get("stock") and items.supply(before) != before.stock + before.held:
-            raise LocalError(
-                f"at feature level {level}, a capacity is read as the stock, so the sold units of"
-                f" {name} would be sold again; nothing was written",
-                f"{_FINALIZE}; if the column counts only unsold units, pass --column"
-                f" stock={shlex.quote(file.columns['stock'])}",
-            )
-
-
-def _preview_again(plan: ImportPlan, store: Client, level: int) -> Preview:
+def _preview_again(plan: ImportPlan, store: Client) -> Preview:
     items = StoreItems(store)
     stored, changes = items.all(), []
     for change, write in zip(plan.changes, plan.writes, strict=True):
         # A stock is sent as a difference, so the sales since the plan lower the result.
         units = "stock" in change and write.request().get("restock")
         changes.append(change | {"stock": stored[write.item].stock + units} if units else change)
-    return judged(stored, changes, level, items.versions, items.supply)
+    return judged(stored, changes, items.versions, items.supply)
 
 
 def _warnings(file: ItemFile, plan: ImportPlan) -> list[dict[str, Any]]:
@@ -264,9 +222,7 @@ def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> lis
     return job.written
 
 
-def _print_summary(
-    console: Console, summary: dict[str, Any], writes: Sequence[ItemWrite], stock_advice: str
-) -> None:
+def _print_summary(console: Console, summary: dict[str, Any], writes: Sequence[ItemWrite]) -> None:
     if summary["dry_run"]:
         template = "Dry run: {created:,} to create, {updated:,} to update, {unchanged:,} unchanged"
     else:
@@ -275,7 +231,7 @@ def _print_summary(
     if fields := Counter(name for each in writes if each.before for name in each.values):
         console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
     if count := summary["stock_kept"]:
-        console.line(f"  stock differs from the file and is kept: {count:,} ({stock_advice})")
+        console.line(f"  stock differs from the file and is kept: {count:,} ({_STOCK_OPTIONS})")
     if count := summary.get("added_earlier"):
         console.line(f"  already added by an earlier run of this delivery: {count:,}")
     if count := summary["not_in_file"]:

@@ -36,14 +36,14 @@ def register(commands: Commands) -> None:
 def show_items(arguments: argparse.Namespace, console: Console) -> int:
     """Print the items that match `--topic` and `--search`."""
     with operator_of(arguments) as store:
-        items = store.search(getattr(arguments, "search", None) or "", arguments.topic)
+        items = store.search(arguments.search or "", arguments.topic)
         decimals = decimals_of(store)
     if arguments.json:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
     shop_output.print_items(console, items, decimals=decimals)
-    rooms = (each for each in items if each.uncounted_units and each.capacity is not None)
+    sized = (each for each in items if each.uncounted_units and each.capacity is not None)
     item_changes.warn(
-        overfull(x.item, x.capacity or 0, x.occupied or 0, has_uses=bool(x.uses)) for x in rooms
+        overfull(x.item, x.capacity or 0, x.occupied or 0, has_uses=bool(x.uses)) for x in sized
     )
     return 0

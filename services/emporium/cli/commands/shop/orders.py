@@ -66,8 +66,8 @@ def register(commands: Commands) -> None:
 
 def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     """Print the newest orders, the newest first."""
-    number, customer, key = map(vars(arguments).get, ("number", "customer", "key"))
-    items, state = vars(arguments).get("item") or [], vars(arguments).get("state")
+    number, customer, key = arguments.number, arguments.customer, arguments.key
+    items, state = arguments.item or [], arguments.state
     if number and (items or state):
         raise CommandLineError("--item and --state cannot be combined with an order NUMBER")
     if number:

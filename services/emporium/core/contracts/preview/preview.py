@@ -20,10 +20,8 @@ from emporium.core.contracts.preview.titles import with_titles
 _NOT_AFFECTING_USERS: Final = frozenset({"item", "price", "title", "topic", "limit_per_customer"})
 
 
-def preview(
-    items: Mapping[str, Item], changes: Iterable[Fields], now_ms: int, level: int
-) -> Preview:
-    """Predict the result of the `changes` in a store at the feature level `level`.
+def preview(items: Mapping[str, Item], changes: Iterable[Fields], now_ms: int) -> Preview:
+    """Predict the result of the `changes`.
 
     Each change is an entry of a batch for `/v1/items`, and creates its item if that is not in
     `items`. Besides the changed items, `items` must have those that they use before or after the
@@ -31,7 +29,7 @@ def preview(
     validated.
     """
     result = Prediction(items, changes)
-    effects = [*seat_effects(result, now_ms, level), *sale_effects(result, now_ms)]
+    effects = [*seat_effects(result, now_ms), *sale_effects(result, now_ms)]
     effects.sort(key=lambda each: not each.harmful)
     changed = [each for name in result.changes if (each := _changed(result, name)).values]
     units = {}

@@ -10,13 +10,12 @@ from emporium.core.contracts.preview.prediction import DEDUCT, Item, Prediction
 from emporium.core.contracts.preview.records import Effect
 from emporium.core.contracts.preview.titles import mention, mentions
 from emporium.core.contracts.rules.attribute_kinds import time_text
-from emporium.core.contracts.rules.attributes import OCCUPANCY_LEVEL
 from emporium.core.contracts.rules.text import listed
 
 _UNLIMITED: Final = "emporium edit-item {} --capacity unlimited"
 
 
-def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect]:
+def seat_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     """Yield the effects on the tickets that move, and on every item whose units change."""
     now, explained = time_text(now_ms), set()
     for name in result.changes:
@@ -27,16 +26,16 @@ def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect
                 yield effect
     for name in result.resupplied:
         old, new = result.before.get(name), result.after[name]
-        if new.is_room:
+        if new.is_sized:
             if name not in explained:
                 yield from _resold_seats(result, name, now)
             yield from _occupancy(name, old, new)
             yield from _limiting_tickets(result, name, now)
         elif new["capacity"] is None:
-            yield from _earlier_sales(result, name, level)
+            yield from _earlier_sales(result, name)
             yield from _remaining_stock(result, name)
         if old and None in {old["capacity"], new["capacity"]}:
-            yield from _resold_units(result, name, level)
+            yield from _resold_units(result, name)
     yield from _unused_rooms(result)
 
 
@@ -44,7 +43,7 @@ def _unused_rooms(result: Prediction) -> Iterator[Effect]:
     """A copied event whose tickets still name the original's room, and so would take its seats."""
     new = {name: result.after[name] for name in result.changes if name not in result.before}
     closed = (x for x, each in new.items() if each.is_room and not each["on_sale"])
-    unused = [x for x in closed if not (new[x].uses or result.users[x])]
+    unused = [x for x in closed if not result.users[x]]
     tickets = [x for x, each in new.items() if unused and each.uses.keys() & result.before.keys()]
     if tickets:
         text = (
@@ -112,7 +111,7 @@ def overfull(name: str, capacity: int, occupied: int, *, has_uses: bool = False)
 
 def _occupancy(name: str, old: Item | None, new: Item) -> Iterator[Effect]:
     if excess := new.count("uncounted_units"):
-        grows = not (old and old.is_room) or excess > old.count("uncounted_units")
+        grows = not (old and old.is_sized) or excess > old.count("uncounted_units")
         text = overfull(mention(name), new["capacity"], new.guests, has_uses=bool(new["uses"]))
         yield Effect("overfull", [name], text, harmful=grows)
     elif old or new.guests:
@@ -144,7 +143,7 @@ def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effec
 def _remaining_stock(result: Prediction, name: str) -> Iterator[Effect]:
     """A ticket type whose capacity is emptied, which looks like the removal of its own limit."""
     old, new = result.before.get(name), result.after[name]
-    if old and old.is_room and new["uses"] and not result.sets(name, "stock"):
+    if old and old.is_sized and new["uses"] and not result.sets(name, "stock"):
         text = (
             f"the own limit of {mention(name)} becomes a stock of {new.count('stock'):,}, which"
             " still limits its sale"
@@ -158,7 +157,7 @@ def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
     old = result.before.get(ticket)
     if old is None or result.sets(ticket, "stock", "restock", "capacity"):
         return False
-    total = old["capacity"] if old.is_room else old["stock"] + (old.ordered or 0)
+    total = old["capacity"] if old.is_sized else old["stock"] + (old.ordered or 0)
 
     def covers(item: Item | None, units: int) -> bool:
         return item is not None and item.is_room and total >= item["capacity"] // units
@@ -176,23 +175,21 @@ def _is_goods(item: Item) -> bool:
     return bool(item["on_sale"] and item["price"])
 
 
-def _remedy(name: str, item: Item, level: int) -> tuple[str, str]:
+def _remedy(name: str, item: Item) -> tuple[str, str]:
     """The advice and the command for a used item with a stock. A capacity suits only a room,
     because the sold parts of a bundle have left the store."""
     deduct = "" if item[DEDUCT] else f"emporium edit-item {name} --deduct-earlier-sales"
-    if level < OCCUPANCY_LEVEL:
-        return "", deduct
     advice = (
         f"; if {mention(name)} is a room, give it a capacity that counts all its seats, sold or not"
     )
     return advice, deduct if _is_goods(item) else f"emporium edit-item {name} --capacity N"
 
 
-def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect]:
+def _earlier_sales(result: Prediction, name: str) -> Iterator[Effect]:
     """The effects on a used item that has a stock, and so does not follow moves of orders."""
     new, label = result.after[name], mention(name)
     old = result.before.get(name, Item({}))
-    advice, command = _remedy(name, new, level)
+    advice, command = _remedy(name, new)
     deducted = new.count("deducted_units") - old.count("deducted_units")
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {label}, which can be sold again"
@@ -209,26 +206,26 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
             f"earlier orders still occupy {kept:,} of the units of {label} that they no longer"
             f" need; do not restock those, because a refund returns them too{advice}"
         )
-        remedy = command if advice and not _is_goods(new) else ""
+        remedy = "" if _is_goods(new) else command
         yield Effect("seats_kept", [name], text, harmful=True, command=remedy)
 
 
-def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]:
+def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
     """A new stock or a first capacity, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
     rise = f"the stock of {mention(name)} rises from {old['stock']:,} to {new.count('stock'):,}"
     if new.count("stock") <= old["stock"]:
         return
     remedy, has_moved_orders = "", old.count("uncounted_units") or old.count("deducted_units")
-    if new.is_room and new.count("stock") + result.moved[name] > old["stock"]:
+    if new.is_sized and new.count("stock") + result.moved[name] > old["stock"]:
         text = f"with a capacity, {rise}; check that {new['capacity']:,} units exist"
     elif "stock" in change and old.ordered != old.count("held"):
         orders = f"orders already have {old.ordered:,}" if old.ordered else "it may have orders"
         text = f"{rise}, and {orders}; a number that includes sold units sells them again"
     elif "restock" in change and has_moved_orders and not _is_goods(new):
-        advice, command = _remedy(name, new, level)
+        advice, remedy = _remedy(name, new)
         text = f"{rise}, but a restock does not move earlier orders, so the new units must exist"
-        text, remedy = text + advice, command if advice else ""
+        text += advice
     else:
         return
     yield Effect("units_resold", [name], text, harmful=True, command=remedy)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from emporium.core.ledger.item_export import RECORD_COLUMN, RECORD_PREFIX
-from emporium.editions.item_files.draft import ExportCells
-from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.item_files.draft import ExportCells, FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet
 
 

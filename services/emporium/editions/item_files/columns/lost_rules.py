@@ -28,7 +28,8 @@ from emporium.editions.item_files.columns.columns import key_of
 from emporium.editions.item_files.columns.own_limits import OWN_LIMIT
 from emporium.editions.item_files.columns.rooms import Rooms
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE, ticket_rows
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet
 
 _SIMILAR: Final = 0.85  # accepts one wrong letter in a short id, as in "hal" for "hall"
@@ -175,8 +176,8 @@ class RoomNames:
             return dict(named)
 
         self.seated, self._usable = names_of(seated), names_of(found.usable)
-        self._rooms, self._ids = found.rooms, {each.item for each in items}
-        self._resembled_room = cache(partial(_resembled, names_of(found.rooms | seated)))
+        self._shared, self._ids = found.shared, {each.item for each in items}
+        self._resembled_room = cache(partial(_resembled, names_of(found.shared | seated)))
         self._resembled_item = cache(partial(_resembled, names_of(Rooms(stored).usable)))
 
     def lost(self, cell: FileCell, item: str, uses: Collection[str]) -> CellError | None:
@@ -188,7 +189,7 @@ class RoomNames:
         # Beside `uses`, "Venue" may name the building of the ticket's room.
         is_description = uses and "venue" in key_of(cell.column)
         others = rooms - {item}
-        if not others or is_description or item in self._rooms or not rooms.isdisjoint(uses):
+        if not others or is_description or item in self._shared or not rooms.isdisjoint(uses):
             return None
         return lost_room(cell, min(others))
 

@@ -119,7 +119,7 @@ def ticket_rows(
     ids, uses = _id_columns(header, options), _columns_of("uses", header, options)
     names = [*ids, *_columns_of("title", header, options), *_columns_of("topic", header, options)]
     stored = options.stored_items()
-    rooms = {*_room_rows(header, values, options), *Rooms(stored).rooms}
+    rooms = {*_room_rows(header, values, options), *Rooms(stored).shared}
     known = {
         x.item for x in stored if x.attributes and (x.attributes.uses or x.attributes.capacity)
     }

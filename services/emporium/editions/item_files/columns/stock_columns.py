@@ -58,9 +58,7 @@ class StockColumns:
     def fields(self, synonyms: Synonyms) -> dict[str, int]:
         """The column index of each field. If the table has a capacity column but no stock column,
         "stock" maps to the capacity column too. Raises ValueError."""
-        chosen, options = self._chosen, self._options
-        if not options.capacities and "capacity" in chosen:
-            chosen.setdefault("stock", chosen.pop("capacity"))
+        options = self._options
         if options.stock_use == "add":
             return self._of_delivery(synonyms)
         if "stock" in options.columns:
@@ -173,7 +171,7 @@ class StockColumns:
 
     def _with_capacity(self, synonyms: Synonyms) -> dict[str, int]:
         named = self._named(lambda name: key_of(name) == "capacity")
-        if len(named) == 1 and (self._options.capacities or is_ours(self._header)):
+        if len(named) == 1:
             self._chosen.setdefault("capacity", self._header[named[0]])
         found = self._positions(synonyms)
         if "capacity" not in found:

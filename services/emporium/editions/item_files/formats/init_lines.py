@@ -15,7 +15,8 @@ from typing import Final
 
 from emporium.contracts.activity import InitialItem
 from emporium.core.ops.text_files import BLANKS
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError, ItemFile
 from emporium.editions.item_files.values.amounts import could_be_one_number, readings
 from emporium.editions.money import cents_as_text
 

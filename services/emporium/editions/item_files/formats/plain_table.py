@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from emporium.editions.item_files.columns.export_columns import read_export_columns
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.decoration import item_rows
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.formats.variants import Variants, with_options

@@ -22,15 +22,10 @@ from emporium.editions.item_files.columns.columns import (
 from emporium.editions.item_files.columns.own_limits import capacity_column, own_limit_column
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE, rule_header
 from emporium.editions.item_files.columns.stock_columns import StockColumns
-from emporium.editions.item_files.drafts import (
-    NO_CELL,
-    CellError,
-    Draft,
-    FileCell,
-    ItemFile,
-    ReadOptions,
-)
+from emporium.editions.item_files.draft import NO_CELL, Draft, FileCell
+from emporium.editions.item_files.drafts import CellError, ItemFile
 from emporium.editions.item_files.formats.workbook_script import MAX_ROWS
+from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values.amounts import could_be_one_number, readings
 
 SEPARATORS: Final = ",;\t|"

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.item_files.draft import FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.values.amounts import readings
 from emporium.editions.item_files.values.status import truth_of

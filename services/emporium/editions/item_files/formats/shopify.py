@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from emporium.editions.item_files.columns.columns import SYNONYMS, Synonyms
-from emporium.editions.item_files.drafts import Draft
+from emporium.editions.item_files.draft import Draft
 from emporium.editions.item_files.formats.decoration import item_rows
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.formats.shop_values import without_backorders

@@ -14,7 +14,8 @@ from typing import Final
 
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS, price_rule
-from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.item_files.draft import FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 
 # Only known currencies are accepted, so that "12 k", "50 ct" and "3 pcs" are not read as prices.

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS
-from emporium.editions.item_files.drafts import Draft
+from emporium.editions.item_files.draft import Draft
 from emporium.editions.item_files.values.amounts import AROUND, CURRENCY, RARE_CODES
 
 _DECIMALS: Final = {  # the currencies that do not have 2 decimal places in ISO 4217

@@ -10,7 +10,8 @@ from contextlib import suppress
 from typing import Final
 
 from emporium.core.contracts.rules.limits import ITEM_ID
-from emporium.editions.item_files.drafts import CellError, FileCell
+from emporium.editions.item_files.draft import FileCell
+from emporium.editions.item_files.drafts import CellError
 
 _MAX_STEM: Final = 53  # leaves space for a dash and ten hex digits in an id of 64 characters
 _FORCED_TEXT: Final = re.compile(r"""'([0-9]+)|="(.+)\"""")  # how exports keep leading zeros

@@ -13,7 +13,8 @@ from emporium.core.contracts.rules.still_selling import WINDOW
 from emporium.editions.item_files.columns.column_names import is_nonzero, is_reduction
 from emporium.editions.item_files.columns.columns import may_mean_discounted
 from emporium.editions.item_files.columns.stock_columns import is_ours
-from emporium.editions.item_files.drafts import CellError, Draft, FileCell
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.values.ids import ids_of
 from emporium.editions.item_files.values.prices import Prices

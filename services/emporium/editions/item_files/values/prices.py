@@ -15,7 +15,8 @@ from emporium.editions.item_files.columns.column_names import (
     words_of,
 )
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE, rule_labelled
-from emporium.editions.item_files.drafts import NO_CELL, CellError, Draft, FileCell
+from emporium.editions.item_files.draft import NO_CELL, Draft, FileCell
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.values.amounts import CURRENCY, price_of, readings
 from emporium.editions.item_files.values.status import truth_of

@@ -10,13 +10,9 @@ from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.columns.columns import LOCAL_STOCK
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE
-from emporium.editions.item_files.drafts import (
-    CellError,
-    Draft,
-    FileCell,
-    ItemFile,
-    ReadOptions,
-)
+from emporium.editions.item_files.draft import Draft, FileCell
+from emporium.editions.item_files.drafts import CellError, ItemFile
+from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values import amounts
 
 _NEGATIVE: Final = re.compile(r"[-\u2212\u2013] ?(.+)|\((.+)\)|([0-9]+)-")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE
-from emporium.editions.item_files.drafts import FileCell
+from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.formats.shop_values import is_published
 from emporium.editions.item_files.values import amounts
 from emporium.editions.item_files.values.status import ACTIVE, INACTIVE, word_of

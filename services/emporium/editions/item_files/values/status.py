@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Final
 
 from emporium.editions.item_files.columns.column_names import SAMPLE, words_of
-from emporium.editions.item_files.drafts import FileCell
+from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.values.amounts import readings
 

@@ -21,7 +21,7 @@ from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.shop_limits import MAX_LINES
 from emporium.core.ops.telemetry.scrape import read_metrics
-from emporium.editions.files import init_line
+from emporium.editions.item_files.formats.init_lines import init_line
 from emporium.lab.bench.faults.failover import wait_healthy
 from emporium.lab.bench.histograms import buckets, longest_ms
 from emporium.lab.bench.large_stores.held_store import write_held_store

@@ -273,12 +273,13 @@ def test_orders_are_listed_by_item_and_state(shop, run):
 
 
 @pytest.mark.parametrize("shop", [4, 6], indirect=True)
-def test_a_lower_level_does_only_what_is_safe(shop, run):
+def test_a_lower_level_asks_to_finalize_and_changes_nothing(shop, run):
     """Level 6 cannot keep a hold's deadline, and level 4 has no conditions at all."""
     sell(shop)
     assert "finalize" in run("cancel-item show --yes", 1)
     left = [state for state, lines in shop.live() if "show" in lines]
-    assert left == (["held"] if shop.level == 6 else ["confirmed"] * 2 + ["held"] * 2)
+    assert left == ["confirmed"] * 2 + ["held"] * 2
+    assert shop.lookup("show").on_sale
 
 
 def test_keep_deadline_needs_an_open_hold_and_a_new_hold(shop):
@@ -357,13 +358,10 @@ def lost_seats(text):
 SUNDAY = "cancel-item sunday weekend family sun"
 
 
-@pytest.mark.parametrize(
-    ("shop", "units"), [(7, "capacity"), (7, "stock"), (5, "stock")], indirect=["shop"]
-)
 @pytest.mark.parametrize(("mode", "seats"), [("", 11), ("--holds-only", 2)])
-def test_the_plan_counts_the_seats_that_other_rooms_lose(shop, run, units, mode, seats):
+def test_the_plan_counts_the_seats_that_other_rooms_lose(shop, run, mode, seats):
     """A dry run and a real run both name as many seats as become free."""
-    two_days(shop, units)
+    two_days(shop)
     free = shop.lookup("sat").stock
     for words in "--dry-run", "--yes":
         assert lost_seats(run(f"{SUNDAY} {mode} {words}").out) == {"sat": seats}
@@ -408,16 +406,21 @@ def test_a_pass_alone_names_all_its_rooms(shop, run):
     assert lost_seats(run("cancel-item family --dry-run")) == {"sat": 4, "sun": 3}
 
 
-@pytest.mark.parametrize("units", ["capacity", "stock"])
-def test_no_warning_without_another_room(shop, run, units):
+def test_no_warning_without_another_room(shop, run):
     """Every room is named, or the ticket has one room and goods."""
-    two_days(shop, units)
+    two_days(shop)
     for words in f"{SUNDAY} sat", "cancel-item sunday", "cancel-item family --holds-only":
         assert "warning" not in run(f"{words} --dry-run")
 
 
+def test_free_items_with_a_stock_are_no_rooms(shop, run):
+    """Only a capacity makes a room."""
+    two_days(shop, "stock")
+    assert "warning" not in run(f"{SUNDAY} --dry-run")
+
+
 def test_free_goods_beside_a_room_are_no_room(shop, run):
-    """An included lunch has a stock and no price, like a room from before capacities."""
+    """An included lunch has a stock and no price."""
     two_days(shop)
     shop.create_item("lunch", price=0, stock=50)
     shop.create_item("catered", price=1000, stock=40, uses={"sat": 1, "lunch": 1})

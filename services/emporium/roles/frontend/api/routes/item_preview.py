@@ -79,7 +79,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             items |= await _read(dependencies, users - items.keys(), level)
         for at, change in enumerate(edits):
             write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
-        result = preview(items, created + edits, dependencies.clock.stamp_ms(), level)
+        result = preview(items, created + edits, dependencies.clock.stamp_ms())
         return json_reply(result, 200, NO_STORE)
 
     @routes.get("/v1/item-writes/<request_id>")

@@ -109,7 +109,7 @@ export const callAs = (scope, path, expected, options = {}) =>
 
 let level = null; // the highest so far, because a restarted replica replays earlier levels
 
-/** Whether the store has carts and search. While the level is unknown, callers try them and handle
+/** Whether the store has carts. While the level is unknown, callers try them and handle
  * `feature-not-enabled`, so that a price is never left unchecked without need. */
 export const cartsEnabled = () => level === null || level >= CART_LEVEL;
 
@@ -120,8 +120,8 @@ export const capacitiesEnabled = () => level >= CAPACITY_LEVEL;
 export const settingsKnown = new Promise((resolve) => on("cluster", resolve));
 
 let settings = "";
-on("cluster", ({ feature_level: reported = 1, access, controls, currency, price_decimals: decimals, sides }) => {
-  if (reported !== null) level = Math.max(level, reported); // earlier releases omit the field
+on("cluster", ({ feature_level: reported, access, controls, currency, price_decimals: decimals, sides }) => {
+  if (reported !== null) level = Math.max(level, reported);
   const current = JSON.stringify([level, access, controls, currency, decimals, sides]);
   if (current === settings) return;
   settings = current;

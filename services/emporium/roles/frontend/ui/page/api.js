@@ -15,8 +15,8 @@ const PROBLEM = "urn:emporium:problem:";
 const DEFAULT_TIMEOUT_MS = 5000; // the store's deadline, until the cluster document states it
 const NETWORK_MS = 10000;
 
-/** See http/_web/private_store.py. A frontend of 0.5.0 sends only the title. */
-const needsSignIn = ({ reason, title }) => reason === "private_store" || title === "Private store";
+/** See core/http/web/private_store.py. */
+const needsSignIn = ({ reason }) => reason === "private_store";
 
 /** Set by access.js. `token()` is sent by default, and `renew(rejected)` waits for another token. */
 export const credentials = {};
@@ -90,7 +90,7 @@ export function withQuery(path, parameters) {
  * and the caller gave none, the request is repeated after the sign-in. */
 export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
   const headers = {};
-  if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see http/_web/cross_site.py
+  if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see core/http/web/cross_site.py
   if (body) headers["Content-Type"] = "application/json";
   if (key) headers["Idempotency-Key"] = key;
   const sent = token ?? credentials.token?.();
@@ -133,14 +133,9 @@ const REJECTIONS = [
 
 /** Whether the store rejected this idempotency key for good. Other problems concern one attempt,
  * and an earlier attempt may have succeeded. */
-export function rejectsKey({ problem }, key, item) {
+export function rejectsKey({ problem }, key) {
   if (!problem?.definite || !REJECTIONS.some((type) => isProblem({ problem }, type))) return false;
-  if (problem.request_id !== undefined) return problem.request_id === key;
-  if (!item) return false; // the rejection of a cart always names its key
-  // Only frontends of earlier releases omit the key, so these are their fixed texts. They respond
-  // during a rolling upgrade. An unknown path is also `not-found`.
-  if (problem.status === 404) return problem.detail === `there is no item ${item}`;
-  return (/^item (\S+): /.exec(problem.detail)?.[1] ?? item) === item;
+  return problem.request_id === key;
 }
 
 /** Makes a function that runs `read`, or runs it once more afterwards if it is still `busy`. At a

@@ -8,6 +8,6 @@ export function archiveOf({ replicas, health }) {
   if (!leader) return null;
   const { archive_lag_seconds: seconds, archive_verified_at: at } = leader;
   const lag = seconds ? duration(seconds * 1000) : "0 s";
-  const warning = health?.problems.some(({ kind }) => kind.startsWith("archive"));
+  const warning = health.problems.some(({ kind }) => kind.startsWith("archive"));
   return { lag, verified: at ? `verified ${dateTime(at)}` : "not verified yet", warning };
 }

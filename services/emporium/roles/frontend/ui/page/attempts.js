@@ -12,10 +12,10 @@ export const linesOf = ({ lines, item, title, quantity, price }) =>
   lines ?? [{ item, title, quantity, price }];
 
 /** The fields that a purchase copies from its order. */
-export const orderFields = ({ number, state, total, price, quantity, expires_at: expiry }) => ({
+export const orderFields = ({ number, state, total, expires_at: expiry }) => ({
   number,
   status: state,
-  total: total ?? price * quantity, // earlier releases omit the total
+  total,
   expiresAt: expiry ? Date.parse(expiry) : null,
 });
 
@@ -38,7 +38,8 @@ const isOrderOf = (purchase) => (order) =>
   Number.isInteger(order.number) &&
   order.request_id === purchase.key &&
   order.side === purchase.side &&
-  contents(Array.isArray(order.lines) ? order.lines : [order]) === contents(linesOf(purchase));
+  Array.isArray(order.lines) &&
+  contents(order.lines) === contents(linesOf(purchase));
 
 /** The rejections of a plain purchase have no `reason`. */
 function rejectionOf({ status, reason, item, available, price, limit }) {
@@ -53,7 +54,7 @@ function withoutCart({ lines, cartId }) {
 }
 
 export async function send(purchase) {
-  const { key, item, at } = purchase;
+  const { key, at } = purchase;
   try {
     const options = { method: "POST", body: bodyOf(purchase), key };
     const post = (token) => request("v1/orders", isOrderOf(purchase), { ...options, token });
@@ -61,7 +62,7 @@ export async function send(purchase) {
     if (response.status === 201) emit("path", { timings: timingsOf(response) });
     return { state: "order", ...orderFields(data), ms: Date.now() - at };
   } catch (error) {
-    if (rejectsKey(error, key, item)) return { state: "refused", rejection: rejectionOf(error.problem) };
+    if (rejectsKey(error, key)) return { state: "refused", rejection: rejectionOf(error.problem) };
     if (purchase.lines && isProblem(error, "feature-not-enabled")) return withoutCart(purchase);
     if (error.state === "token-invalid") throw error; // the next attempt has no token
     // The key stays open, because an earlier attempt may have bought.

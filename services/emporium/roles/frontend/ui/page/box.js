@@ -28,7 +28,7 @@ export const isHere = (process) => process.healthy && !faultOf(process, "paused"
 /** Whether other processes show that it runs. Link and disk faults name only running processes. */
 const runs = (process) =>
   process.leading ||
-  model.cluster.health?.problems.some(({ kind, processes }) => ["link_down", "slow_link", "slow_disk"].includes(kind) && processes.includes(nameOf(process)));
+  model.cluster.health.problems.some(({ kind, processes }) => ["link_down", "slow_link", "slow_disk"].includes(kind) && processes.includes(nameOf(process)));
 
 /** What a process does: a word, and the kind of its drawing. */
 function stateOf(process) {

@@ -55,7 +55,7 @@ function lasting(health) {
 
 function showHealth() {
   const notice = byId("health");
-  const health = model.cluster?.health && lasting(model.cluster.health); // older releases do not report it
+  const health = model.cluster && lasting(model.cluster.health);
   if (!health || model.link.state === "lost") {
     notice.hidden = true;
     stoppedAt = null;

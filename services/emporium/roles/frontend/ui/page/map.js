@@ -46,7 +46,7 @@ function ways({ frontends, groups, caches }) {
   const alive = frontends.filter(({ healthy }) => healthy !== false);
   const found = alive.map((each) => ["client", nameOf(each)]);
   if (leaders.order) {
-    const via = model.cluster.health?.via.order; // known only for this frontend
+    const via = model.cluster.health.via.order; // known only for this frontend
     const entry = (frontend) => ({ role: "order", id: (frontend.self ? via : null) ?? leaders.order.id });
     found.push(...alive.map((each) => [nameOf(each), nameOf(entry(each))]));
     if (leaders.catalog) found.push([nameOf(leaders.order), nameOf(leaders.catalog)]);

@@ -28,7 +28,7 @@ function furtherLines(lines) {
 }
 
 function makeRow(order) {
-  const { number, customer, committed_at: at, lines = [order] } = order; // earlier releases omit `lines`
+  const { number, customer, committed_at: at, lines } = order;
   const facts = [dateTime(at, true), customer].filter(Boolean).join(" · ");
   const items = [lineList(lines.slice(0, FIRST_LINES)), ...furtherLines(lines.slice(FIRST_LINES))];
   const cells = [

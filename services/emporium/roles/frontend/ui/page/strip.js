@@ -50,7 +50,7 @@ function showPromises({ checks, replicas, health, feature_level: level }) {
   const late = at && storeNow() - at > UNCHECKED_MS;
   const checked = late ? `Last checked at ${clockTime(at)}` : "Live consistency checks";
   const title = at ? checked : "Consistency checks";
-  const missing = Boolean(health?.problems.some(({ kind }) => kind === "missing_orders")); // from before these checks began
+  const missing = health.problems.some(({ kind }) => kind === "missing_orders"); // from before these checks began
   const counts = missing ? "Orders are missing" : `${lost} lost · ${double} duplicate · ${oversold} oversold`;
   show("promises", at ? counts : "not checked yet", equal === false ? "Replicas have diverged" : title);
   figure.classList.toggle("bad", missing || lost > 0 || double > 0 || oversold > 0 || equal === false);

@@ -16,7 +16,8 @@ from emporium.core.http.web import web
 from emporium.core.ops import errors
 from emporium.core.ops.telemetry import activity_log, logs
 from emporium.core.ops.telemetry.activity_log import ActivityLog
-from emporium.editions.files import FileError, parse_items
+from emporium.core.ops.text_files import FileError
+from emporium.editions.files import parse_items
 
 TEXTS = [
     "東京　大学",  # U+3000

@@ -1,7 +1,6 @@
 // Capacity, and the seats that an item lacks. An item without a capacity knows only its stock, so
 // units that were ordered before a change of Uses take no seat in it. Entries are those of stock.js.
 
-import { capacitiesEnabled } from "../access.js";
 import { count, plural } from "../dom.js";
 
 export const UNCHECKED =
@@ -11,8 +10,6 @@ export const UNCHECKED =
 export const isChecked = ({ revision }) => typeof revision === "string";
 
 export const hasCapacity = ({ capacity }) => Number.isInteger(capacity);
-/** A room may have a stock instead of a capacity, and then differs from goods by having no price. */
-export const isRoom = (item) => !item.uses && (hasCapacity(item) || !item.price);
 /** The capacity of an item that only the items it uses limit. */
 export const NO_OWN_LIMIT = 999000000;
 export const hasOwnLimit = ({ capacity }) => capacity !== NO_OWN_LIMIT;
@@ -36,6 +33,5 @@ export function shortfall(room) {
     return `“${title}” is overfull by ${count(units)}: ${count(occupied)} occupied, with a capacity of ${count(capacity)}. It sells nothing until it fits. Move tickets to a larger room, or cancel orders.`;
   }
   const effect = excessOf(room) ? `It is overfull by ${count(excessOf(room))}` : `Only ${count(stock - units)} of its remaining ${count(stock)} are free`;
-  const untilFinalized = room.deduct_earlier_sales ? "Finalize the store's upgrade, and then set its capacity." : "Check “Deduct earlier sales” on its page.";
-  return `${seatless(units)} in “${title}”. ${effect}. ${capacitiesEnabled() ? "For a room, set its capacity, so that the store recounts its seats. For goods, check “Deduct earlier sales” on its page." : untilFinalized}`;
+  return `${seatless(units)} in “${title}”. ${effect}. For a room, set its capacity, so that the store recounts its seats. For goods, check “Deduct earlier sales” on its page.`;
 }

@@ -10,7 +10,6 @@ import { isProblem, isTransient, newKey, request, storageName, withQuery } from 
 import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
 import { arrive, pack } from "../moving.js";
 import { foreignChange, review } from "./moved.js";
-import { urlOf } from "./navigation.js";
 import { button } from "./parts.js";
 import { explain, resultOf } from "./results.js";
 
@@ -130,10 +129,8 @@ export function startChanges() {
   } catch (error) {
     // Without storage there is nothing to resume.
   }
-  const { hash } = location;
-  arrive(({ change, open }, sameSite) => {
-    if (open) location.replace(urlOf("cluster") + hash); // earlier releases send purchases to "/"
-    else if (sameSite && change && !pending) keep(foreignChange(change));
+  arrive(({ change }, sameSite) => {
+    if (sameSite && change && !pending) keep(foreignChange(change));
   });
   if (pending) pursue(pending, false);
 }

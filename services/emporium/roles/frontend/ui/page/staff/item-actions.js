@@ -4,7 +4,7 @@
 import { capacitiesEnabled } from "../access.js";
 import { pathTo } from "../api.js";
 import { count, make, plural, set, write } from "../dom.js";
-import { NO_OWN_LIMIT, hasCapacity, hasOwnLimit, isChecked, suggestedCapacity, unitsIn } from "./capacity.js";
+import { NO_OWN_LIMIT, hasCapacity, hasOwnLimit, suggestedCapacity, unitsIn } from "./capacity.js";
 import { decide } from "./dialog.js";
 import { MAX_STOCK, makeFields } from "./item-fields.js";
 import { readEntries } from "./loading.js";
@@ -22,13 +22,11 @@ const LATE_PAYMENTS =
 const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
 const sizeInput = (name) => integerInput({ name, required: "", min: 0, max: MAX_STOCK });
 
-/** Without revisions, a restock shows only as a change of stock that no order explains. */
 function newsOf(before, now, entries) {
+  if (before.revision === now.revision) return "";
   const titleOf = (id) => entries.find((each) => each.item.item === id)?.item.title ?? id;
   const [old, item] = [before.item, now.item];
   const edited = Object.entries(makeFields(false, Boolean(item.uses))).filter(([name, { format }]) => format(old[name]) !== format(item[name]));
-  const restocked = old.stock !== item.stock && old.held === item.held && before.sold === now.sold;
-  if (isChecked(before) ? before.revision === now.revision : !edited.length && !restocked) return "";
   const texts = edited.map(([name, { label, describe }]) => `${label} is now ${describe(item[name], titleOf)}`);
   if (old.stock !== item.stock && ![old, item].some(hasCapacity)) texts.push(`the stock went from ${count(old.stock)} to ${count(item.stock)}`);
   return `“${item.title}” has just been changed${texts.length ? ": " : ""}${texts.join("; ")}.`;
@@ -40,9 +38,8 @@ const subjectOf = (items, uses) => ({
   news: (before, now) => items.map((_, place) => newsOf(before[place], now[place], now)).filter(Boolean).join(" "),
 });
 
-const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, ...(isChecked(entry) && { if_revision: entry.revision }) });
+const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, if_revision: entry.revision ?? undefined });
 
-/** A single edit has its own route, which works at every feature level. */
 function requestOf({ create, change }) {
   if (create) return { method: "POST", path: "v1/items", body: create[0] };
   if (change.length > 1) return { method: "PATCH", path: "v1/items", body: { items: change } };
@@ -167,8 +164,8 @@ export function setCapacity(item) {
   return decideAbout(subjectOf([item]), propose, { question: `Set the ${noun} of ${name}`, yes: "Save", inputs });
 }
 
-/** Offers the edit that makes a room with a plain stock count the earlier orders of a ticket: a capacity,
- * or a deduction until the store has capacities. `edits(entries)` updates the controls. */
+/** Offers a capacity for a used item with a stock, so that it counts the earlier orders of a ticket.
+ * `edits(entries)` updates the controls. */
 function roomOffer(id, grows) {
   const [box, size] = [make("input", { type: "checkbox", name: `room-${id}` }), sizeInput(`size-${id}`)];
   const [sizing, offer] = [field("", size, REAL_SIZE), field("", box, "For seats, not for goods.")];
@@ -177,14 +174,12 @@ function roomOffer(id, grows) {
     const room = rooms.find(({ item }) => item.item === id);
     const name = room ? quoted(room.item) : id;
     write(sizing.querySelector("label"), `Size of ${name}`);
-    write(offer.querySelector("label"), capacitiesEnabled() ? `Give ${name} a capacity` : `Deduct earlier sales from ${name}`);
-    const isPlain = room && isChecked(room) && !hasCapacity(room.item);
-    root.hidden = !isPlain || !(capacitiesEnabled() || (grows && !room.item.deduct_earlier_sales));
+    write(offer.querySelector("label"), `Give ${name} a capacity`);
+    root.hidden = !room || hasCapacity(room.item) || !capacitiesEnabled();
     // Never the default for goods, which may have been shipped, or for an item that the ticket leaves.
     box.defaultChecked = grows && !(room?.item.on_sale && room.item.price);
-    sizing.hidden = size.disabled = root.hidden || !box.checked || !capacitiesEnabled();
+    sizing.hidden = size.disabled = root.hidden || !box.checked;
     if (root.hidden || !box.checked) return [];
-    if (size.disabled) return [editOf(room, { deduct_earlier_sales: true })];
     if (!size.value) set(size, "value", suggestedCapacity(room));
     return [editOf(room, { capacity: Number(size.value) })];
   };

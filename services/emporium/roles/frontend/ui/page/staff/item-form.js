@@ -1,6 +1,6 @@
 // The form that creates or edits an item.
 
-import { capacitiesEnabled, hasScope } from "../access.js";
+import { hasScope } from "../access.js";
 import { dateTime, make, report } from "../dom.js";
 import { model } from "../model.js";
 import { hasCapacity } from "./capacity.js";
@@ -29,9 +29,9 @@ function idleFields(room) {
 
 /** The form's groups as [title, about, field names]. An existing item has no `kind`. */
 function layoutOf(kind) {
-  const [size, limit] = capacitiesEnabled() ? ["capacity", "own_limit"] : ["stock", "stock"];
-  if (kind === "room") return [["Details", "Add its tickets next.", ["title", size, "limit_per_customer", "item"]]];
-  const first = { ticket: ["title", limit], goods: ["title", "stock"] }[kind] ?? ["title"];
+  if (kind === "room")
+    return [["Details", "Add its tickets next.", ["title", "capacity", "limit_per_customer", "item"]]];
+  const first = { ticket: ["title", "own_limit"], goods: ["title", "stock"] }[kind] ?? ["title"];
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
   const used =
     kind === "ticket"

@@ -1,9 +1,9 @@
 // The page of one item: its figures and actions, and the form that creates or edits it.
 
-import { capacitiesEnabled, hasScope } from "../access.js";
+import { hasScope } from "../access.js";
 import { count, make, patch, write } from "../dom.js";
 import { money } from "../money.js";
-import { UNCHECKED, capacityOf, hasCapacity, hasOwnLimit, isChecked, isRoom, shortfall } from "./capacity.js";
+import { UNCHECKED, capacityOf, hasCapacity, hasOwnLimit, isChecked, shortfall } from "./capacity.js";
 import { commandHint } from "./command.js";
 import { inBatches } from "./guests.js";
 import { closeSale, closeTickets, createItem, openSale, openTickets, restock, saveChanges, setCapacity } from "./item-actions.js";
@@ -13,7 +13,7 @@ import { go, linkTo, urlOf } from "./navigation.js";
 import { button, entitle, heading, pageHead, paragraph, tile, warning } from "./parts.js";
 import { roomReport } from "./room.js";
 import { badges, isCurrent, isOpen, orDash } from "./stock.js";
-import { admitsTo, typesToClose, typesToOpen } from "./ticket-types.js";
+import { typesToClose, typesToOpen } from "./ticket-types.js";
 
 const back = () => linkTo("items", {}, "← Items", { class: "back" });
 
@@ -40,8 +40,8 @@ function tiles(entry, revenue) {
   return [...units, tile("Remaining", orDash(remaining), limit), tile("Revenue", orDash(revenue, money))];
 }
 
-/** Whether the page is that of a room. Without ticket types, only a capacity that is not sold itself makes one. */
-const runsEvent = (item, types) => isRoom(item) && (types?.some((each) => admitsTo(each, item.item)) || (hasCapacity(item) && !item.price && !item.on_sale));
+/** Whether the sale's buttons concern a room's ticket types. Without any, they do unless the room is sold itself. */
+const runsEvent = (item, types) => item.is_room && (types?.length > 0 || (!item.price && !item.on_sale));
 
 export function itemPage({ id }, signal) {
   if (!id) return newItemPage(signal);
@@ -62,11 +62,11 @@ export function itemPage({ id }, signal) {
     const isEvent = runsEvent(item, types);
     const focused = [toggle, opening, closing].find((each) => each === document.activeElement);
     write(toggle, `${closesItself() ? "Close" : "Open"} ${isEvent ? "direct " : ""}sale`);
-    toggle.hidden = (isRoom(item) && !types) || (isEvent && !item.price && !isCurrent(item));
+    toggle.hidden = (item.is_room && !types) || (isEvent && !item.price && !isCurrent(item));
     opening.hidden = !isEvent || !typesToOpen(types ?? []).opens.length;
     closing.hidden = !isEvent || !typesToClose(types ?? []).length;
     if (focused?.hidden) [opening, closing, title].find((each) => !each.hidden).focus();
-    form.follow(item, isEvent && hasCapacity(item));
+    form.follow(item, isEvent);
   };
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
@@ -80,7 +80,6 @@ export function itemPage({ id }, signal) {
     patch(seats, ...[...lackingSeats.map(shortfall), ...unchecked].map(warning));
     patch(figures, ...tiles(entry, room.revenue(entry)));
     write(sizing, item.uses ? "Set own limit" : isSized(item) ? "Resize" : "Set capacity");
-    sizing.hidden = !capacitiesEnabled();
     restocking.hidden = hasCapacity(item);
     showSale();
     form.root.hidden = false;

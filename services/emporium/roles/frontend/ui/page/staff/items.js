@@ -3,7 +3,7 @@
 import { hasScope } from "../access.js";
 import { make, patch, write } from "../dom.js";
 import { findItems } from "../search.js";
-import { UNCHECKED, isChecked, isRoom } from "./capacity.js";
+import { UNCHECKED, isChecked } from "./capacity.js";
 import { commandHint } from "./command.js";
 import { itemExport } from "./export.js";
 import { closeSale, openSale } from "./item-actions.js";
@@ -28,7 +28,7 @@ export function itemsPage({ q = "", after }, signal) {
 
   // A room's own page switches its ticket types. Here, the buttons would switch the room itself.
   const checkbox = ({ item, status }) =>
-    status[0] === "shared" && isRoom(item) ? make("span", { class: "no-box" }) : make("input", { type: "checkbox", value: item.item, "aria-label": `Select ${item.title}` });
+    status[0] === "shared" && item.is_room ? make("span", { class: "no-box" }) : make("input", { type: "checkbox", value: item.item, "aria-label": `Select ${item.title}` });
   const show = () => {
     patch(list, entries.length ? stockTable(entries, manages ? checkbox : null) : nothing(q));
     for (const box of list.querySelectorAll("input")) box.checked = selected.has(box.value);

@@ -1,27 +1,18 @@
 // Loads a view's data, and keeps it current.
 
 import { callAs } from "../access.js";
-import { having, isProblem, isTransient, oneAtATime, withQuery } from "../api.js";
+import { having, isTransient, oneAtATime, withQuery } from "../api.js";
 import { capitalized, make, report } from "../dom.js";
-import { readItem } from "../search.js";
 import { analysed } from "./stock.js";
 
 export const LIVE_MS = 2000;
 
 export const readSales = (parameters) => callAs("read", withQuery("v1/sales", parameters), having("items", "progress"));
 
-/** The entries of these items, in their order, and then of those that they use. A store whose upgrade
- * is not finalized has no sales. */
+/** The entries of these items, in their order, and then of those that they use. */
 export async function readEntries(ids) {
   if (!ids.length) return [];
-  try {
-    return analysed((await readSales({ items: ids.join() })).items);
-  } catch (error) {
-    if (!isProblem(error, "feature-not-enabled")) throw error;
-  }
-  const entries = [];
-  for (const id of ids) entries.push({ item: await readItem(id) });
-  return analysed(entries);
+  return analysed((await readSales({ items: ids.join() })).items);
 }
 
 /** Runs `load` at once, after every change and then every `periodMs`, but not in a hidden tab. It

@@ -1,7 +1,6 @@
 // Confirms, cancels and reduces an order. Each asks first, and names the order by its key, because
 // a restore reuses numbers.
 
-import { capacitiesEnabled } from "../access.js";
 import { pathTo } from "../api.js";
 import { count, plural } from "../dom.js";
 import { money, totalOf } from "../money.js";
@@ -58,7 +57,7 @@ export function cancelOrder(order) {
 function reduction({ number, state, total, request_id: key, expires_at: expiry }, kept) {
   const body = { lines: kept.map(({ item, quantity }) => ({ item, quantity })), replaces: number, replaces_request_id: key };
   if (state === "held") body.hold_seconds = Math.min(Math.ceil((Date.parse(expiry) - clusterNow()) / 1000), MAX_HOLD_SECONDS);
-  if (state === "held" && capacitiesEnabled()) body.keep_deadline = true; // it needs the same level
+  if (state === "held") body.keep_deadline = true;
   if (body.hold_seconds <= 0) {
     notify("rejected", `Order ${number} was not reduced, because its hold has ended.`);
     return null;

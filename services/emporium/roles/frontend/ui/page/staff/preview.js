@@ -44,7 +44,7 @@ export async function preview(body, entries, entered) {
   try {
     const expected = having("changes", "effects", "available");
     const answer = await callAs("read", "v1/item-preview", expected, { method: "POST", body });
-    const { changes, effects, available, titles = {} } = answer; // earlier releases send no titles
+    const { changes, effects, available, titles } = answer;
     const known = [...(body.create ?? []), ...entries.map(({ item }) => item)].map(({ item, title }) => [item, title]);
     const names = new Map([...known, ...Object.entries(titles)]);
     const titleOf = (id) => names.get(id) ?? id;

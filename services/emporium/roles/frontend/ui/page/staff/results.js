@@ -32,7 +32,7 @@ export function explain(problem, hasUses = false) {
 /** The arguments of `notify` after a successful response. */
 export function resultOf({ done, path, body, formerTotal }, { data, response }) {
   const { number, state, total, replaces, replaced_by: successor } = data;
-  const changed = response.headers.get("Emporium-Changed"); // earlier releases omit it
+  const changed = response.headers.get("Emporium-Changed");
   const cancels = /^v1\/orders\/\d+\/cancel$/.test(path);
   if (cancels && successor) {
     return ["rejected", "Nothing was cancelled, because this order has been replaced by ", linkTo("order", { id: successor }, `order ${successor}`), "."];
@@ -41,7 +41,6 @@ export function resultOf({ done, path, body, formerTotal }, { data, response }) 
   if (changed === "false") {
     return ["unchanged", `Order ${number} was already ${state}, by someone else or by an earlier attempt of this request.${cancels ? check : ""}`];
   }
-  if (cancels && !changed) return ["done", `Order ${number} is cancelled.${check}`];
   const cents = cancels ? total : formerTotal - total; // a change from a link has no former total
   if (!(cancels || (path === "v1/orders" && replaces)) || cents === 0) return ["done", done];
   const amount = cents ? money(cents) : `the difference between orders ${replaces} and ${number}`;

@@ -2,7 +2,6 @@
 
 import { hasScope } from "../access.js";
 import { make, patch } from "../dom.js";
-import { hasCapacity, isRoom } from "./capacity.js";
 import { guestList } from "./guests.js";
 import { linkTo } from "./navigation.js";
 import { card, warning } from "./parts.js";
@@ -47,7 +46,7 @@ export function roomReport(id, signal) {
   async function load({ item }) {
     const started = performance.now();
     if (started < due) return;
-    const entries = isRoom(item) ? await readEvent(id, signal) : [];
+    const entries = item.is_room ? await readEvent(id, signal) : [];
     const found = typesIn(entries, id);
     types = found.slice(0, MAX_TYPES);
     elsewhere = otherRooms(id, types);
@@ -55,7 +54,7 @@ export function roomReport(id, signal) {
     omitted.hidden = found.length <= MAX_TYPES;
     patch(list, ...typesList());
     typesCard.hidden = !types.length && Boolean(item.price);
-    root.hidden = !types.length && !(isRoom(item) && hasCapacity(item));
+    root.hidden = !item.is_room;
     if (!root.hidden) guests.show([...types.map((each) => each.item), item]);
   }
 

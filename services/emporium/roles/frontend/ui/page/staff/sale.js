@@ -33,8 +33,8 @@ function soldOut(gone, entries) {
 function verdict(entries, isWhole) {
   const { health } = model.cluster;
   if (model.link.state === "lost") return ["stopped", `No response from ${frontend()}. The figures below are stale.`];
-  if (health?.selling === false) return ["stopped", `The store cannot sell: ${health.reason}.`];
-  const [worst] = health?.problems ?? [];
+  if (!health.selling) return ["stopped", `The store cannot sell: ${health.reason}.`];
+  const [worst] = health.problems;
   // Screen readers announce each change of the text, so measurements stay on the Cluster page.
   const degraded = worst && (BRIEFLY[worst.kind] ?? (["pending", "notice"].includes(worst.severity) ? "the cluster is degraded" : worst.text));
   const can = `The store can sell${degraded ? `, but ${degraded}` : ""}.`;

@@ -5,7 +5,7 @@
 import { count, dateTime, draw, make } from "../dom.js";
 import { model, storeNow } from "../model.js";
 import { money } from "../money.js";
-import { excessOf, hasCapacity, hasOwnLimit, isRoom, unitsIn } from "./capacity.js";
+import { excessOf, hasCapacity, hasOwnLimit, unitsIn } from "./capacity.js";
 import { linkTo } from "./navigation.js";
 import { badge, hasNamesake, table } from "./parts.js";
 
@@ -21,11 +21,11 @@ export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !is
 /** Whether an item is on sale now or later. */
 export const isCurrent = (item) => item.on_sale && !isAfter(item);
 
-/** A room's users may be missing from the entries, so a capacity without a price also counts as shared. */
-const isShared = (item, users) => users.length || (hasCapacity(item) ? !item.price && !item.uses : item.uncounted_units || item.deducted_units);
+/** A room's users may be missing from the entries, so a room without a price also counts as shared. */
+const isShared = (item, users) => users.length || (hasCapacity(item) ? item.is_room && !item.price : item.uncounted_units || item.deducted_units);
 
 function statusOf({ item, remaining, users, unusable }) {
-  if (item.on_sale === false) return isShared(item, users) ? ["shared", isRoom(item) ? "Room" : "Shared stock"] : ["closed", "Not on sale"];
+  if (item.on_sale === false) return isShared(item, users) ? ["shared", item.is_room ? "Room" : "Shared stock"] : ["closed", "Not on sale"];
   if (unusable) return ["closed", "Not on sale", `cannot use ${unusable}; correct its Uses`];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];

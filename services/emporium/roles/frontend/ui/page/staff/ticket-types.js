@@ -1,7 +1,7 @@
 // The ticket types of a room: which they are, where else they admit, and which of them its buttons change.
 
 import { call, having, withQuery } from "../api.js";
-import { hasCapacity, isRoom, unitsIn } from "./capacity.js";
+import { unitsIn } from "./capacity.js";
 import { inBatches } from "./guests.js";
 import { readEntries } from "./loading.js";
 import { quoted, someOf } from "./parts.js";
@@ -21,10 +21,10 @@ async function findTypes(room, signal) {
   return items.slice(0, MAX_TYPES + 1);
 }
 
-/** The rooms that a ticket admits to. Beside a room with a capacity, an item with a stock is goods, even if it is free. */
+/** The rooms that a ticket admits to. */
 function roomsOf({ uses }, entries) {
   const used = Object.keys(uses ?? {}).flatMap((id) => entries.get(id)?.item ?? []);
-  return used.filter(used.some(hasCapacity) ? hasCapacity : isRoom);
+  return used.filter((each) => each.is_room);
 }
 
 /** The entries of the room's ticket types, of which it reads one more than `MAX_TYPES`, and of what they use.
@@ -48,7 +48,7 @@ export async function readEvent(room, signal) {
 
 export const typesIn = (entries, room) => entries.filter(({ item }) => unitsIn(item.uses, room));
 
-export const admitsTo = ({ rooms }, room) => rooms.some(({ item }) => item === room);
+const admitsTo = ({ rooms }, room) => rooms.some(({ item }) => item === room);
 
 /** For each room in `roomsIn(type)`, its name and those of its `types`, and whether that is only `one`. */
 function byRoom(types, roomsIn) {

@@ -3,7 +3,6 @@
 import { call, having, withQuery } from "../api.js";
 import { count, make, patch } from "../dom.js";
 import { findItems, readItem } from "../search.js";
-import { isRoom } from "./capacity.js";
 import { button, field, hasNamesake, integerInput } from "./parts.js";
 
 const MAX_USES = 8;
@@ -23,7 +22,7 @@ async function findChoices(text, abandoned) {
     usable.push(...page.items.filter((each) => !each.uses));
     after = page.next;
   }
-  const [rooms, goods] = [usable.filter(isRoom), usable.filter((each) => !isRoom(each))];
+  const [rooms, goods] = [usable.filter((each) => each.is_room), usable.filter((each) => !each.is_room)];
   const isComplete = !after && Math.max(rooms.length, goods.length) <= MAX_CHOICES;
   return { rooms: rooms.slice(-MAX_CHOICES), goods: goods.slice(-MAX_CHOICES), isComplete };
 }
@@ -73,7 +72,7 @@ export function usesField() {
 
   function update() {
     const all = selects();
-    const mayBeRoom = ({ value }) => value && (!known.has(value) || isRoom(known.get(value)));
+    const mayBeRoom = ({ value }) => value && (!known.has(value) || known.get(value).is_room);
     const lacksRoom = needsRoom && !all.some(mayBeRoom);
     for (const select of all) select.setCustomValidity("");
     if (lacksRoom) all[0]?.setCustomValidity("Choose a room for this ticket.");
