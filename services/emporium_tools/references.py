@@ -139,10 +139,10 @@ def _labels(labels: Mapping[str, str]) -> str:
 def metrics() -> tuple[str, dict[str, str]]:
     """No header, and the name of each metric. A registry shows a metric's labels only once
     it has a series, so this records a sample of each."""
-    replica = ReplicaMetrics("catalog", 0, "raft", deprecated=False)
+    replica = ReplicaMetrics("catalog", 0, "raft")
     replica.show(lambda: dict.fromkeys(GAUGES | COUNTERS, 0))
     replica.report("event")
-    frontend = FrontendMetrics(0, deprecated=False)
+    frontend = FrontendMetrics(0)
     frontend.request("route", 200, 0)
     frontend.watch_replicas({"member": bool})
     problems = [HealthProblem(kind, ("member", "peer"), 0, "") for kind in SEVERITY]

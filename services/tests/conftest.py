@@ -24,7 +24,7 @@ MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
 LONGEST = (
     *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
     *("test_group_size.py", "test_package.py", "test_readme.py", "test_flash_sale.py"),
-    *("test_real_store.py", "test_modes.py", "test_token_rotation.py", "test_surface.py"),
+    *("test_real_store.py", "test_modes.py", "test_token_rotation.py"),
 )
 """Integration files that would keep one worker busy after the others have finished."""
 
