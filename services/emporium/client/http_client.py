@@ -11,7 +11,6 @@ from typing import Self
 
 from emporium.client._async_client import AsyncClient
 from emporium.client._base_client import BaseClient
-from emporium.client._calls import DEADLINE_S
 from emporium.client._operations import Operations, blocking
 from emporium.client._transports.blocking_transport import BlockingTransport
 from emporium.client.catalog import Availability, ReadItem
@@ -25,12 +24,11 @@ from emporium.client.errors import (
 )
 from emporium.client.feed import Event, EventIterator, EventPage
 from emporium.client.orders import Line, Order
-from emporium.client.outcomes import OrderOutcome, Recorded, Refused, Unknown
+from emporium.client.outcomes import Recorded, Refused, Unknown
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 
 # The names of the package `emporium`.
 __all__ = [
-    "DEADLINE_S",
     "NO_OWN_LIMIT",
     "AsyncClient",
     "Availability",
@@ -43,7 +41,6 @@ __all__ = [
     "Line",
     "NoAnswerError",
     "Order",
-    "OrderOutcome",
     "ReadItem",
     "Recorded",
     "Refused",

@@ -16,11 +16,10 @@ from pathlib import Path
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess
-from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL
+from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL, NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.extended import in_use, item_values
 from emporium.core.contracts.rules.spreadsheet import has_formula
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ledger.tables import for_spreadsheet
 from emporium.core.ops.text_files import BLANKS, FileError, read_text
 from emporium.editions.item_files.formats.init_lines import init_line

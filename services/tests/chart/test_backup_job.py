@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from emporium.admin import backup_job
+from emporium.admin.backup.scratch import SCRATCH_PREFIX
 from emporium.admin.backup.store_backup import read_store_backup
 from emporium.admin.backup_job import make_backup, make_backup_soon
 from emporium.core.ops.files import JOURNAL
@@ -78,7 +79,7 @@ def test_a_backup_is_audited(tmp_path: Path, capsys: pytest.CaptureFixture[str])
 def test_what_a_killed_pod_left_goes_with_the_next_backup(tmp_path: Path) -> None:
     """It may be most of the volume. What another backup uses stays."""
     folder = tmp_path / "backups"
-    for name in (f"{backup_job.SCRATCH_PREFIX}killed", ".pulled-used"):
+    for name in (f"{SCRATCH_PREFIX}killed", ".pulled-used"):
         (folder / name / "data").mkdir(parents=True)
     used = FolderLock(folder / ".pulled-used")
     used.acquire(0.0)

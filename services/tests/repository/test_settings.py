@@ -28,6 +28,7 @@ def test_every_setting_that_is_named_exists() -> None:
             f"{shown(path)}: {name}"
             for path, text in repository.texts()
             if not path.is_relative_to(SERVICES / "tests")  # which name wrong ones on purpose
+            if path.name != "CHANGELOG.md"  # which names the removed ones
             for name in settings_named(text) - settings.NAMES - {STORE_VARIABLE}
         ),
         "No such setting (services/emporium/core/ops/config/settings.py has them all):",

@@ -18,7 +18,8 @@ from emporium.core.ops.text_files import FileError
 from emporium.core.replication.feature_levels import levels
 from emporium.editions.files import items_as_lines, parse_items
 from emporium.local.folder import StoreFolder
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.frontend.api.routes.order_access import Viewer
 from tests.support.in_memory.cart_frontend import CART
 from tests.support.in_process import run_here

@@ -15,11 +15,10 @@ from emporium.admin.importing.converted_ids import ConvertedIds
 from emporium.admin.importing.store_items import Supply, Version, Versions, has_capacity
 from emporium.client.catalog import ReadItem
 from emporium.contracts.activity import InitialItem
-from emporium.core.contracts.rules.attribute_kinds import json_values
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
 from emporium.core.contracts.rules.limits import ITEM_ID
 from emporium.core.contracts.rules.spreadsheet import is_converted
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ledger.item_export import (
     DEFAULTS,
     RECORD_COLUMN,

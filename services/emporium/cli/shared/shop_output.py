@@ -12,11 +12,10 @@ from emporium.cli.shared.console import Console
 from emporium.client.catalog import ReadItem
 from emporium.client.orders import CONFIRMED, Order, order_from
 from emporium.contracts.activity import InitialItem
-from emporium.core.contracts.rules.attribute_kinds import json_values
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
 from emporium.core.contracts.rules.attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.contracts.rules.prices import format_price
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 
 
 def print_items(

@@ -28,11 +28,10 @@ def of_row(sequence: int) -> str:
     return f"{sequence >> 8:010x}\t\trow {sequence}"
 
 
-def of_transition(order: int, *, released: bool = False, slot: str = "confirmed") -> str:
+def of_transition(order: int, *, slot: str) -> str:
     """The key of the event that changed an order's state. `slot` is "confirmed" for its
-    confirmation, and "released" for its cancellation or expiry. `released=True` also selects
-    "released"."""
-    return f"{order >> 8:010x}\t\t{'released' if released else slot} {order}"
+    confirmation, and "released" for its cancellation or expiry."""
+    return f"{order >> 8:010x}\t\t{slot} {order}"
 
 
 def of_customer(customer: str) -> str:

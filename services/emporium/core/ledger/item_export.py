@@ -20,10 +20,10 @@ from zlib import crc32
 
 from emporium.contracts.csv_table import csv_lines
 from emporium.core.contracts.messages.reports import ItemFigures
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.contracts.rules.prices import format_price
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ledger.tables import ITEM_COLUMNS
 
 RECORD_COLUMN: Final = "exported"

@@ -65,13 +65,6 @@ ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
 }
 
 
-def item_lines(table: Table, items: Iterable[ItemView], decimals: int = 2) -> str:
-    """Format each item as a CSV row with the table's columns."""
-    known = {**ITEM_COLUMNS, "price": lambda view: format_price(view.price, decimals)}
-    columns = [known[name] for name in table.columns]
-    return csv_lines([column(item) for column in columns] for item in items)
-
-
 def item_pages(items: ColumnCopy, decimals: int = 2) -> Iterator[str]:
     """Format items as CSV rows, and yield the text page by page. Each page of `items` has one list
     of values per attribute, instead of one record per item."""

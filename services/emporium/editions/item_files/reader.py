@@ -19,12 +19,12 @@ from msgspec import structs
 
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules import shop_limits
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes, is_room
 from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.core.contracts.rules.price_decimals import price_rule
 from emporium.core.contracts.rules.still_selling import WINDOW, still_selling
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.contracts.rules.text import RULE, in_a_line, is_text
 from emporium.core.ledger.item_export import RECORD_COLUMN
 from emporium.core.ops.text_files import FileError

@@ -84,7 +84,6 @@ from emporium.roles.catalog.items.capacity import Capacity
 from emporium.roles.catalog.items.data_sets import (
     DATA_KEYS,
     check_items,
-    data_set,
     first_row,
     sells_within_stock_of,
 )
@@ -97,8 +96,6 @@ from emporium.roles.catalog.orders.ordering import Ordering
 from emporium.roles.catalog.orders.sale_rule import Basket
 from emporium.roles.catalog.replica import snapshots
 from emporium.roles.catalog.replica.earlier_levels import EarlierLevels
-
-__all__ = ["CatalogState", "data_set", "fingerprint_of"]
 
 
 class CatalogState:

@@ -16,9 +16,10 @@ from emporium.core.node.replica import build_replica
 from emporium.core.ops.config.settings import AS_THE_EDITION, CatalogSettings
 from emporium.core.replication.feature_levels import levels
 from emporium.roles.catalog.idempotency.overflow import BRIEF_MS
+from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.items.restocker import RestockPlan
 from emporium.roles.catalog.service import CatalogService
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.state_machine import CatalogState
 
 
 def build(

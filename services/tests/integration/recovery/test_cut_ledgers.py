@@ -217,7 +217,7 @@ def replacement_in_a_full_hall():
     sale.ask(cart(("gala", 1)))
     change(sale, gala={"uses": HALL})
     assert isinstance(sale.ask(replacing(2, ("gala", 1))), shop.OrderResult)
-    return sale, sale.state.ledger.find(event_keys.of_transition(2, released=True)).number
+    return sale, sale.state.ledger.find(event_keys.of_transition(2, slot="released")).number
 
 
 @pytest.mark.parametrize("recover", [forced, archived])

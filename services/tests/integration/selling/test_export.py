@@ -13,7 +13,7 @@ from emporium.contracts.activity import InitialItem
 from emporium.core.ops.files import JOURNAL
 from emporium.editions.files import parse_items
 from emporium.local.folder import StoreFolder, write_json
-from emporium.roles.catalog.state_machine import data_set
+from emporium.roles.catalog.items.data_sets import data_set
 from tests.support import store_journals as journals
 from tests.support.sampling import sampled
 

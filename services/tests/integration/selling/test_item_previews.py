@@ -8,7 +8,7 @@ from collections import Counter
 import pytest
 
 from emporium.cli.shared import item_changes
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from tests.support.in_memory.staff_desk import Desk
 from tests.support.sampling import sampled
 

@@ -12,8 +12,9 @@ from emporium.core.contracts.messages.clock import ShiftClock
 from emporium.core.replication import wire
 from emporium.core.replication.feature_levels import levels
 from emporium.core.storage.row_table import RowsOfFile
+from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.replica.archive_feed import page_of
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.state_machine import CatalogState
 
 START = 1_800_000_000_000
 HOUR = 3_600_000

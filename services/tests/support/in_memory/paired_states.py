@@ -6,7 +6,7 @@ from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.contracts.messages.order_requests import RecordSales
 from emporium.core.replication import wire
 from emporium.core.replication.messages import SetLevel
-from emporium.roles.catalog.state_machine import data_set
+from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.catalog_data import FAR, ORDERS, START, open_catalog
 

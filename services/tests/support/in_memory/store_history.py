@@ -16,7 +16,8 @@ from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.messages import COMMAND, NOOP, Entry, SetLevel
 from emporium.core.storage.journal import Journal
 from emporium.local.folder import StoreFolder, write_json
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory import catalog_data
 from tests.support.in_memory.catalog_data import FAR, START
 from tests.support.in_memory.paired_states import numbered_items

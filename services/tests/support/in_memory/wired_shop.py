@@ -8,8 +8,9 @@ from emporium.core.replication import wire
 from emporium.core.replication.effects import Call
 from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.messages import SetLevel
+from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.service import CatalogService
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.service import OrderService
 from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import Replica, heartbeat

@@ -21,7 +21,8 @@ from emporium.editions.files import (
     read_items,
 )
 from emporium.editions.money import cents_as_text, text_as_cents
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 
 LINE = "init,1,3,10,distributed systems,A title, with a comma"
 

@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import Table
-from emporium.core.ledger.tables import item_lines
 from emporium.core.ops.text_files import FileError
 from emporium.editions.files import items_as_lines, parse_items, read_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
+from tests.support.item_tables import item_lines
 
 KITE = InitialItem("Kite", 4, 950, "items", "Kite")
 HEADER = "name,price,stock\n"

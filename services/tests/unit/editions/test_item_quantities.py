@@ -2,8 +2,8 @@
 
 import pytest
 
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.extended import item_values
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.core.ops.text_files import FileError
 from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader

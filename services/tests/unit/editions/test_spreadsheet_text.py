@@ -12,10 +12,11 @@ from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.core.contracts.messages.cache_requests import SearchCache
 from emporium.core.contracts.messages.catalog_requests import QueryTopic
-from emporium.core.ledger.tables import for_spreadsheet, from_spreadsheet, item_lines
+from emporium.core.ledger.tables import for_spreadsheet, from_spreadsheet
 from emporium.editions.activity import line_of
 from emporium.editions.files import items_as_lines, parse_items
 from emporium.lab.report.writer import write_csv
+from tests.support.item_tables import item_lines
 
 TABLE = Table("catalog.csv", ("name", "price", "stock", "title", "topic"))
 TEXTS = st.text("a01 ,;|\"'=+-@.", min_size=1, max_size=8).filter(lambda t: t == t.strip())

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from tests.unit.editions.test_item_accounting import STAMP, TIME, rules
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 

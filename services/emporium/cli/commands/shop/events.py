@@ -17,12 +17,12 @@ from emporium.cli.shared.options import Commands
 from emporium.cli.shared.shop_output import order_document
 from emporium.client._calls import LOGGER
 from emporium.client.http_client import CursorInvalidError, Event
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import (
     EXTENDED_SHOWN_ITEM_ATTRIBUTES,
     ORDER_ATTRIBUTES,
 )
 from emporium.core.contracts.rules.prices import format_price
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.local.errors import LocalError
 
 MAX_LINES_SHOWN = 3

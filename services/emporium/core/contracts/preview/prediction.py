@@ -10,8 +10,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS, is_room
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT, with_defaults
+from emporium.core.contracts.rules.supply_rules import with_defaults
 
 Fields = Mapping[str, Any]
 DEDUCT: Final = "deduct_earlier_sales"

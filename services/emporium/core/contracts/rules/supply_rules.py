@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from emporium.core.contracts.messages.events import ItemState
 from emporium.core.contracts.messages.shop_requests import ItemEdit
-from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT as NO_OWN_LIMIT  # noqa: PLC0414
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import is_room
 from emporium.core.contracts.rules.extended import attributes_of
 

@@ -17,8 +17,8 @@ from string import digits
 from typing import Final
 
 from emporium.contracts.activity import InitialItem
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium.editions.item_files.columns.column_names import (
     is_reduction,
     price_role,

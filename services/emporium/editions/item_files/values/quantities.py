@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.columns.columns import LOCAL_STOCK
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE

@@ -24,7 +24,8 @@ from emporium.core.storage.row_table import RowsOfFile
 from emporium.lab.bench.cloud_sale.buyers import random_key
 from emporium.lab.bench.large_stores.sold_store import SHOWN, Progress, place_replicas
 from emporium.local.folder import StoreFolder
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
 
 ITEM: Final = "earlier"

@@ -24,7 +24,8 @@ from emporium.core.storage.restore import write_rows
 from emporium.lab.bench.large_stores.sold_store import place_replicas
 from emporium.local.folder import StoreFolder
 from emporium.roles.catalog.idempotency.fingerprints import fingerprint_of
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
 
 

@@ -22,7 +22,8 @@ from emporium.core.storage.restore import place, write_rows
 from emporium.core.storage.row_table import RowsOfFile
 from emporium.editions import find_edition
 from emporium.local.folder import StoreFolder, write_json
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
 
 Progress = Callable[[str], None]

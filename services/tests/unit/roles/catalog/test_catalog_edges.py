@@ -28,9 +28,10 @@ from emporium.core.ledger.json_text import BadState
 from emporium.core.replication import wire
 from emporium.roles.catalog.idempotency.outcomes import Outcomes
 from emporium.roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.items.inventory import LIST_BYTES, Inventory, view_of
 from emporium.roles.catalog.service import CatalogService
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.fakes.fake_context import FakeContext, Replica
 from tests.support.in_memory.catalog_data import (
     DATA,

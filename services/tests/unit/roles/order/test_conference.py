@@ -24,7 +24,8 @@ from emporium.core.ledger import event_feed
 from emporium.core.ledger.json_text import BadState
 from emporium.core.replication import wire
 from emporium.core.replication.feature_levels import levels
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.sequencer import SaleSequencer
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key

@@ -16,7 +16,8 @@ from emporium.core.replication.log import applier
 from emporium.core.replication.messages import SetLevel
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.snapshots import snapshot_text
-from emporium.roles.catalog.state_machine import CatalogState, data_set
+from emporium.roles.catalog.items.data_sets import data_set
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import START, change, take
 from tests.support.in_memory.paired_states import PairedStates
 from tests.support.in_memory.restarts import restarted
