@@ -29,7 +29,7 @@ def test_every_program_that_is_started_or_documented_is_a_file():
         (
             f"{shown(path)}: {name}"
             for path, text in texts()
-            if path.name != "CHANGELOG.md"
+            if not path.name.startswith("test_")  # tests write programs of their own
             for name in PROGRAM.findall(text)
             if not {name, f"{name}.__main__"} & names
         ),
