@@ -28,13 +28,16 @@ def require_rolling_upgrade(launcher: Launcher) -> None:
     Call it before stopping or starting any process of a running store."""
     states = launcher.states(each.name for each in launcher.plan.endpoints)
     running = [each for each in launcher.plan.endpoints if states[each.name] != "dead"]
-    if old := [each.name for each in running if _is_too_old(launcher, each, states[each.name])]:
+    old = [each.name for each in running if _is_too_old(launcher, each, states[each.name])]
+    if launcher.restarts_with_other_code() and launcher.supervisor_level() < _OLDEST_PEER_LEVEL:
+        old.insert(0, "`emporium up`")  # it would restart a crashed process with its own code
+    if old:
         oldest, command = "{}.{}.0".format(*OLDEST_PEER), launcher.folder.command
         raise LocalError(
             f"a rolling upgrade starts at release {oldest}, but an older release runs"
             f" {', '.join(old)}",
-            f"nothing was changed; upgrade with a full stop ({command('down')}, then"
-            f" {command('up')}), or first restart every process with release {oldest}",
+            f"nothing was changed; upgrade with a full stop: {command('down')}, then"
+            f" {command('up')}",
         )
 
 

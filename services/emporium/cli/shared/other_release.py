@@ -13,7 +13,6 @@ def warn_if_up_runs_another_release(launcher: Launcher) -> None:
     if launcher.restarts_with_other_code():
         Console(sys.stderr).line(
             "warning: `emporium up` runs another release and restarts crashed processes with that"
-            " code, which a finalized store rejects. Run `down` and `up` soon. Until then, recover"
-            " a crashed or failing process with `emporium restart NAME`.",
+            " code, which the other processes may reject. Run `down` and `up` soon.",
             "yellow",
         )

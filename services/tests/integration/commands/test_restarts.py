@@ -5,13 +5,16 @@ from __future__ import annotations
 import json
 import os
 import signal
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
+from emporium.admin.local_store.process_control import require_rolling_upgrade
 from emporium.lab.cluster.local import temporary_plan
 from emporium.local import launcher as launchers
 from emporium.local import processes
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
@@ -124,6 +127,18 @@ def test_a_supervisor_of_an_older_release_is_recognized(tmp_path):
     del content["level"]
     launcher.folder.run_file.write_text(json.dumps(content))
     assert launcher.restarts_with_other_code()
+
+
+@pytest.mark.parametrize("restart", [True, False])
+def test_a_supervisor_that_would_restart_old_processes_needs_a_full_stop(restart, tmp_path):
+    """That holds even if no process runs its release any more."""
+    launcher = Launcher(StoreFolder(tmp_path), temporary_plan(COUNTS))
+    launcher.prepare(restart=restart)
+    require_rolling_upgrade(launcher)
+    content = json.loads(launcher.folder.run_file.read_text())
+    launcher.folder.run_file.write_text(json.dumps(content | {"level": 7}))
+    with pytest.raises(LocalError, match="emporium up") if restart else nullcontext():
+        require_rolling_upgrade(launcher)
 
 
 def test_another_installation_starts_processes_with_its_own_interpreter(tmp_path):
