@@ -19,6 +19,7 @@ title."""
 
 NOT_UNICODE: Final = "the text is not UTF-8; save the file as UTF-8"
 
+_MARKS: Final = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _WORKBOOKS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 _ADVICE: Final = 'save the file as UTF-8 (in a spreadsheet: "CSV UTF-8")'
 
@@ -64,7 +65,8 @@ def read_text(path: str | Path, encoding: str = "") -> str:
         cause = "the text has a NUL character, as in UTF-32, or UTF-16 without a byte order mark"
         example = "utf-16-le"
     line = before.count("\n") + 1
-    option = f", or name its encoding, as in --encoding {example}" if encoding else ""
+    can_help = encoding == "utf-8" and not data.startswith(_MARKS)  # a mark overrides the option
+    option = f", or name its encoding, as in --encoding {example}" if can_help else ""
     raise FileError(f"{path}:{line}: {cause}; {_ADVICE}{option}")
 
 

@@ -164,6 +164,21 @@ def test_another_encoding_must_be_named(tmp_path, title, encoding, line):
     ("data", "encoding"),
     [
         ("name,price\nKite,5".encode("utf-32"), "utf-8"),
+        (b"\xef\xbb\xbfname,price\nK\xe4se,5", "utf-8"),
+        (b"name,price\n\x81,5", "cp1252"),
+    ],
+)
+def test_the_error_offers_no_encoding_that_cannot_help(tmp_path, data, encoding):
+    """A byte order mark overrides the option, and a user who has named an encoding knows it."""
+    (path := tmp_path / "f").write_bytes(data)
+    with pytest.raises(FileError, match=r"CSV UTF-8(?!.*--encoding)"):
+        reader.read(path, ReadOptions(encoding=encoding))
+
+
+@pytest.mark.parametrize(
+    ("data", "encoding"),
+    [
+        ("name,price\nKite,5".encode("utf-32"), "utf-8"),
         ("name,price\nKite,5".encode("utf-16") + b"x", "utf-8"),
         (b"name,price\n\x81,5", "cp1252"),
     ],
