@@ -24,7 +24,7 @@ from emporium.core.contracts.rules.attributes import (
 class ReadItem:
     """An item, with the fields of the HTTP API. `price` is in cents. `stock` excludes the `held`
     units, and `occupied` counts the held and confirmed units of a `capacity`. `cached` is true if
-    the response came from a cache.
+    the response came from a cache. `is_room` is true if it has a capacity and no `uses`.
 
     A ticket without an own limit has the capacity `emporium.NO_OWN_LIMIT`, and its `stock` has no
     meaning; use `Client.availability`. Set that capacity to remove an own limit."""

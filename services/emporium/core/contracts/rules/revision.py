@@ -1,8 +1,7 @@
 """The revision in a heartbeat: text that identifies a replica's program and settings.
 
 A replica with a simulated storage delay appends the delay to its revision, so that frontends can
-extend their timeouts without a setting of their own. The suffix is harmless to older frontends,
-which only compare revisions for equality.
+extend their timeouts without a setting of their own.
 """
 
 from __future__ import annotations

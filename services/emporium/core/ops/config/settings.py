@@ -108,9 +108,8 @@ def _adjacent_files(environ: Mapping[str, str]) -> dict[str, str]:
     directory.
 
     `emporium up`, the Helm chart and Compose rely on these defaults instead of setting the
-    variables, because an older release exits on a variable that it does not know. A file must have
-    the same owner as the operator token, since other users may be able to create files in that
-    directory.
+    variables. A file must have the same owner as the operator token, since other users may be able
+    to create files in that directory.
     """
     operator = environ.get(SETTINGS["operator_tokens"].variable, "").strip()
     found = {}

@@ -44,8 +44,8 @@ def item_of(view: ItemView) -> responses.Item:
     if isinstance(view, ItemDetails):
         item = responses.Item(*base, view.held, view.on_sale, view.limit_per_customer or None)
         rules = extension(view)
-        if isinstance(rules, ItemAttributes) and is_room(rules.capacity, rules.uses):
-            item.is_room = True
+        if isinstance(rules, ItemAttributes) and rules.capacity is not None:
+            item.is_room = is_room(rules.capacity, rules.uses)
         return filled(item, view)
     return responses.Item(*base, held=0, on_sale=True, limit_per_customer=None)
 

@@ -21,7 +21,7 @@ from emporium.roles.frontend.api.bodies.fields import Action, ReplicaId
 Cents = Annotated[int, Meta(ge=0, description="The unit price in cents")]
 Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
 RoomFlag = Annotated[
-    bool, Meta(description="True for an item with a capacity and without `uses`; otherwise absent")
+    bool, Meta(description="Whether an item with a capacity has no `uses`; absent without one")
 ]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 

@@ -47,6 +47,7 @@ def test_a_room_has_a_capacity_and_uses_nothing(client):
 def test_the_field_follows_an_edit(client, item, change, is_room):
     """It also does for an item that was read before."""
     path = f"/v1/items/{item}"
-    assert ("is_room" in client.get(path).json) != is_room
-    assert ("is_room" in client.patch(path, json=change, headers=OPERATOR).json) == is_room
-    assert ("is_room" in client.get(path).json) == is_room
+    assert client.get(path).json.get("is_room", False) != is_room
+    changed = client.patch(path, json=change, headers=OPERATOR).json
+    for found in (changed, client.get(path).json):
+        assert found.get("is_room") == (is_room if "capacity" in found else None)
