@@ -18,10 +18,11 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HEALTH_OFFSET, HOST, INTERNAL_OFFSET, Endpoint, Plan
 from emporium.local.readiness import wait_until_answers
-from emporium.testing import serve
+from emporium.testing.serve import TIME_FILE
 
 TIMEOUT_S: Final = 60.0
 _ROLES: Final = ("frontend", "catalog", "order")
+_PROGRAM: Final = "emporium.testing.serve"
 _PYTHON: Final = (sys.executable, "-P", "-m")
 _VARIABLES: Final = ("EMPORIUM_", "PYTHON", "PATH", "HOME", "LANG", "LC_", "LD_", "DYLD_")
 _WATCHDOG: Final = ("/bin/sh", "-c", 'read -r _ || exec "$@"', "emporium-watchdog")
@@ -50,7 +51,7 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
         # because an automatic reset would undo the advance.
         own = {"PRIVATE": "true", "CLOCK_RESET": "manual", **settings}
         plan = Plan(SHOP, "off", endpoints, settings=tuple(own.items()))
-        launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, serve.__name__))
+        launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, _PROGRAM))
         watchdog = subprocess.Popen(  # noqa: S603
             [*_WATCHDOG, *_PYTHON, __name__, root],
             bufsize=0,
@@ -70,9 +71,9 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
 
 def advance_time(launcher: Launcher, stamp_ms: int) -> None:
     """Advance cluster time to `stamp_ms` at the catalog's next step."""
-    draft = launcher.folder.root / serve.TIME_FILE
+    draft = launcher.folder.root / TIME_FILE
     draft.write_text(str(stamp_ms), "ascii")
-    draft.replace(launcher.folder.replica("catalog-0") / serve.TIME_FILE)
+    draft.replace(launcher.folder.replica("catalog-0") / TIME_FILE)
 
 
 @contextmanager
@@ -91,6 +92,6 @@ def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
 
 if __name__ == "__main__":
     orphan = Launcher.recorded(StoreFolder(Path(sys.argv[1])))
-    if orphan and serve.__name__ in orphan.command:
+    if orphan and _PROGRAM in orphan.command:
         orphan.stop(grace_s=0)
         shutil.rmtree(orphan.folder.root)

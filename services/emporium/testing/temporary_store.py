@@ -10,8 +10,8 @@ from typing import Final, Self
 
 from emporium.client.http_client import Client, Order
 from emporium.core.ops.clock import SYSTEM
-from emporium.testing import shop
 from emporium.testing.proxy import Loss, Proxy
+from emporium.testing.shop import TIMEOUT_S, advance_time, running
 
 _POLL_MS: Final = 20
 
@@ -32,13 +32,13 @@ class TemporaryStore:
         """The constructor starts the shop, with `settings` such as `{"EMPORIUM_CURRENCY": "€"}`."""
         short = {name.removeprefix("EMPORIUM_"): text for name, text in (settings or {}).items()}
         with ExitStack() as stack:
-            self._launcher = stack.enter_context(shop.running(short))
+            self._launcher = stack.enter_context(running(short))
             self.manage_token, self.sell_token, self.read_token = (
                 self._launcher.folder.token_files[rank].read_text("ascii").strip()
                 for rank in ("manage", "sell", "read")
             )
             (frontend,) = self._launcher.plan.of("frontend")
-            self.client = Client(frontend.url, token=self.manage_token, deadline_s=shop.TIMEOUT_S)
+            self.client = Client(frontend.url, token=self.manage_token, deadline_s=TIMEOUT_S)
             stack.enter_context(self.client)
             self._proxy = proxy = stack.enter_context(Proxy(frontend.host, frontend.port))
             threading.Thread(
@@ -61,7 +61,7 @@ class TemporaryStore:
     def expire_hold(self, number: int) -> Order:
         """Advance the store's time to the end of this hold, and return the expired order. Holds
         that end earlier expire too. Raises ValueError unless the order is held or expired."""
-        deadline_ms = SYSTEM.now_ms() + shop.TIMEOUT_S * 1000
+        deadline_ms = SYSTEM.now_ms() + TIMEOUT_S * 1000
         while SYSTEM.now_ms() < deadline_ms:
             order = self.client.order(number)
             if order is None or order.expires_at is None:
@@ -70,9 +70,9 @@ class TemporaryStore:
             if order.state == "expired":
                 return order
             end = datetime.fromisoformat(order.expires_at)
-            shop.advance_time(self._launcher, round(end.timestamp() * 1000))
+            advance_time(self._launcher, round(end.timestamp() * 1000))
             SYSTEM.sleep_ms(_POLL_MS)
-        raise TimeoutError(f"order {number} did not expire within {shop.TIMEOUT_S:g} s")
+        raise TimeoutError(f"order {number} did not expire within {TIMEOUT_S:g} s")
 
     @contextmanager
     def lose_responses(self, count: int | None = None, *, path: str = "") -> Iterator[None]:
