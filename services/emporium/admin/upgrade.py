@@ -198,7 +198,7 @@ def summary(status: Mapping[str, Any]) -> str:
     """Describe the result of `status` or `finalize`."""
     level, newest = status["feature_level"], status["supported_feature_level"]
     if level == newest:
-        return f"Feature level {level} is enabled. Older releases can no longer run in this store."
+        return f"Feature level {level} is enabled. Releases without it cannot run in this store."
     reasons = {"Running an older release": status["outdated"], "Unreachable": status["unreachable"]}
     lines = [f"{reason}: {', '.join(names)}" for reason, names in reasons.items() if names]
     ready = "Run `emporium upgrade finalize` to enable it. This cannot be undone."

@@ -57,7 +57,7 @@ def read_text(path: str | Path, encoding: str = "") -> str:
         before = _normalized(error.object[: error.start].decode(error.encoding, "replace"))
         name = encoding if error.encoding == "charmap" else error.encoding.upper()
         cause = f"the text is not valid {name} (byte 0x{error.object[error.start]:02X})"
-        example = "cp1252"
+        example = "cp1252 for Western European Windows (other regions have other code pages)"
     else:
         before, nul, _ = text.partition("\0")
         if not nul:
