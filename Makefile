@@ -1,5 +1,5 @@
 # Emporium's commands. `make help-all` lists them. They need GNU make 3.81 or later, and are tested
-# on Linux. Most need nothing else but Python 3.11 or newer; the others say what is missing.
+# on Linux. Most need nothing else but Python 3.15 or newer; the others say what is missing.
 
 ifeq ($(OS),Windows_NT)
 $(error Emporium does not run on Windows; use WSL 2 or the dev container)
@@ -35,8 +35,8 @@ KILLS ?= 20
 
 # A set PYTHON is taken as it is; otherwise the first of these that is new enough.
 PYTHON ?=
-CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.13 python3.12 python3.11 python3.14 python3.15)
-GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
+CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.15)
+GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 15))
 
 .DEFAULT_GOAL := help
 
@@ -334,7 +334,7 @@ coverage: $(READY) ## Report the coverage of the in-process tests
 lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
 	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals site uwsgi; do \
 	  echo "locking requirements/$$name.txt"; \
-	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
+	  uv pip compile --quiet --universal --generate-hashes --python-version 3.15 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
 	    $$([ $$name != local ] || echo pyproject.toml) \
 	    requirements/$$name.in -o requirements/$$name.txt || exit 1; \
@@ -343,7 +343,7 @@ lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
 .PHONY: lock-lowest
 lock-lowest: ## Lock the lowest versions that pyproject.toml declares (needs uv)
 	@command -v uv >/dev/null || { echo "make: locking needs uv (pip install uv)" >&2; exit 1; }
-	@uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
+	@uv pip compile --quiet --universal --generate-hashes --python-version 3.15 --upgrade \
 	  --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock-lowest" \
 	  --resolution lowest-direct --all-extras pyproject.toml requirements/lowest.in \
 	  -o requirements/lowest.txt
@@ -365,7 +365,7 @@ $(LOCAL_READY) $(READY): pyproject.toml
 	  if "$$candidate" -c "$(GOOD_ENOUGH)" >/dev/null 2>&1; then python="$$candidate"; break; fi; \
 	done; \
 	if [ -z "$$python" ]; then \
-	  echo "make: needs Python 3.11 or newer with its venv module; tried: $(CANDIDATES)." >&2; \
+	  echo "make: needs Python 3.15 or newer with its venv module; tried: $(CANDIDATES)." >&2; \
 	  echo "make: install one (on Debian and Ubuntu also python3-venv), or say which:" >&2; \
 	  echo "make:   make PYTHON=/path/to/python3 ..." >&2; \
 	  exit 1; \
