@@ -17,8 +17,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-if sys.version_info < (3, 11):  # noqa: UP036 (make takes the machine's own python3)
-    sys.exit("images: Python 3.11 or newer is required; use make images PYTHON=/path/to/python3")
+if sys.version_info < (3, 15):  # make takes the machine's own python3
+    sys.exit("images: Python 3.15 or newer is required; use make images PYTHON=/path/to/python3")
 
 sys.dont_write_bytecode = True
 HERE: Final = Path(__file__).resolve().parent
@@ -129,7 +129,7 @@ def push(
     for platform in set(platforms or PLATFORMS) - set(pushed):
         print(
             f"WARNING: these images do not run on {platform}, because the base image could not be"
-            " pulled. Set BASE_IMAGE to a reachable multi-platform image with Python 3.11 or"
+            " pulled. Set BASE_IMAGE to a reachable multi-platform image with Python 3.15 or"
             " newer.",
             file=sys.stderr,
         )

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The command behind the aws-* targets of make; `aws.py --help` lists its verbs.
 
-It needs Python 3.11 and only its standard library.
+It needs Python 3.15 and only its standard library.
 """
 
 from __future__ import annotations
@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-if sys.version_info < (3, 11):  # noqa: UP036 - this may be any python3
-    sys.exit("aws: requires Python 3.11 or newer; run make aws-... PYTHON=/path/to/python3")
+if sys.version_info < (3, 15):  # this may be any python3
+    sys.exit("aws: requires Python 3.15 or newer; run make aws-... PYTHON=/path/to/python3")
 
 sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent

@@ -130,7 +130,7 @@ def check_policies() -> None:
 def check_types() -> None:
     """Type-check the program behind the aws-* targets."""
     cache = ROOT / ".mypy_cache" / "terraform"  # CI runs `make check` concurrently
-    words = ("--strict", "--python-version", "3.11", "--cache-dir", cache)
+    words = ("--strict", "--python-version", "3.15", "--cache-dir", cache)
     command = (sys.executable, "-m", "mypy", "--config-file=", *words, "-p", "emporium_aws")
     run(*command, cwd=HERE, MYPYPATH=str(TOOLS))
 

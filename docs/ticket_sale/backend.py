@@ -92,7 +92,7 @@ def webhook() -> ResponseReturnValue:
     signature = request.headers.get("Stripe-Signature")
     try:
         event = stripe.Webhook.construct_event(request.get_data(), signature, WEBHOOK_SECRET)
-    except (ValueError, stripe.SignatureVerificationError):
+    except ValueError, stripe.SignatureVerificationError:
         return {"error": "invalid signature"}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
         _, difference = fulfil(session)

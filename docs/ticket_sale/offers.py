@@ -28,7 +28,7 @@ def alphabetical(item: ReadItem) -> tuple[str, str]:
 class Offers:
     """The ticket types and the items that they use, and the availability of those on sale."""
 
-    latest: "Offers | None" = None
+    latest: Offers | None = None
     _lock = threading.Lock()
 
     def __init__(self) -> None:
@@ -58,7 +58,7 @@ class Offers:
         return {own: groups[own] for own in order}
 
     @classmethod
-    def recent(cls, *, wait: bool = False) -> "Offers":
+    def recent(cls, *, wait: bool = False) -> Offers:
         """The offers of a moment ago, or the previous offers while another request reads them."""
         if cls.latest and cls._lock.locked() and not wait:
             return cls.latest

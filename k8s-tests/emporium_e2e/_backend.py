@@ -55,7 +55,7 @@ def stock(url: str, item: str) -> int | None:
     """The item's stock, or None if it cannot be read."""
     try:
         return int(direct_request("GET", f"{url}/v1/items/{item}", timeout=5).json()["stock"])
-    except (OSError, KeyError):
+    except OSError, KeyError:
         return None
 
 

@@ -5,15 +5,12 @@ A network namespace is a property of a thread. Its sockets and child processes i
 
 from __future__ import annotations
 
-import ctypes
+import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Final
 
 from emporium_e2e.cluster import OWN, Cluster
 from emporium_tools.errors import ToolError
-
-CLONE_NEWNET: Final = 0x40000000
 
 
 def thread_in(cluster: Cluster, name: str) -> ThreadPoolExecutor:
@@ -27,7 +24,5 @@ def thread_in(cluster: Cluster, name: str) -> ThreadPoolExecutor:
 
 
 def _enter(namespace: Path) -> None:
-    """Python 3.11 has no os.setns."""
     with namespace.open("rb") as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")
+        os.setns(file, os.CLONE_NEWNET)

@@ -403,7 +403,7 @@ class Shop:
         ready."""
         try:
             yield
-        except (AssertionError, ToolError):
+        except AssertionError, ToolError:
             self.keep_evidence()
             raise
 

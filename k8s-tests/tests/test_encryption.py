@@ -8,7 +8,6 @@ import ssl
 import uuid
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 
@@ -31,7 +30,6 @@ from emporium_tools.programs import run
 from tests.support.certificates import KEY, Authority
 from tests.support.waiting import never
 
-T = TypeVar("T")
 TLS, CLOSED = "tls.existingSecret=tls", "tls.mode=require,tls.plainHttp=false"
 HTTPS_PORT = "frontend.service.httpsPort=8443"
 ORDER_HEALTH_PORT = 10011
@@ -93,7 +91,7 @@ class Site:
         ports = self.kubectl.get("service", f"{STORE}-frontend")["spec"]["ports"]
         return max((each["appProtocol"], each["nodePort"]) for each in ports)
 
-    def call(self, token: str, use: Callable[[Client], T]) -> T:
+    def call[T](self, token: str, use: Callable[[Client], T]) -> T:
         """Use a new client, in the thread that can reach the nodes."""
         scheme, port = self.port()
         trust = {"ca_file": str(self.authority.ca)} if scheme == "https" else {}

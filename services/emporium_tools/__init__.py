@@ -1,6 +1,6 @@
 """The library shared by the cluster, e2e, image, release, chart and AWS tools.
 
-It is not part of the wheel or the images. Except for references.py, it needs only Python 3.11 and
+It is not part of the wheel or the images. Except for references.py, it needs only Python 3.15 and
 its standard library.
 
     errors.py       errors with a remedy

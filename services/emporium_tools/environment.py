@@ -47,7 +47,7 @@ def install(stamp: Path, mutex: int) -> None:
     stamps = [venv / name for name in LOCKS if (venv / name).exists()]
     try:
         run(venv / "bin/python", "-c", "import importlib.util as u; exit(not u.find_spec('pip'))")
-    except (OSError, subprocess.CalledProcessError):  # new, or its interpreter was replaced
+    except OSError, subprocess.CalledProcessError:  # new, or its interpreter was replaced
         stamps = []
     if not stamps:
         run(sys.executable, "-m", "venv", "--clear", venv)

@@ -108,7 +108,7 @@ def _test_cluster_directory(target: Target, tool: Words) -> Path | None:
     try:
         kubeconfig = Path(run([*tool, "kubeconfig"], QUERY_S).decode().strip())
         local = kubeconfig.read_bytes()
-    except (ToolError, OSError):
+    except ToolError, OSError:
         return None
     chosen = run(target.kubectl("config", "view", "--minify", "--output=json"), QUERY_S)
     servers = {json.loads(each)["clusters"][0]["cluster"]["server"] for each in (local, chosen)}

@@ -27,7 +27,7 @@ def common_images(nodes: Sequence[Words], names: Sequence[str]) -> dict[str, set
             digests = set(first.values())
             found = pool.map(lambda digest: _ids(nodes[0], digest), digests)
             ids = dict(zip(digests, found, strict=True))
-    except (ToolError, ValueError):
+    except ToolError, ValueError:
         return {}
     return {name: ids[digest] for name, digest in first.items()}
 

@@ -55,7 +55,7 @@ def exposed(layout: Layout) -> tuple[str, int]:
     """The API's address and port on this machine. Raises ToolError when no cluster is up."""
     try:
         config = json.loads(layout.kubeconfig.read_text("utf-8"))
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         raise ToolError("no cluster is running", "start it with `make cluster-up`") from None
     except PermissionError:
         raise ToolError(

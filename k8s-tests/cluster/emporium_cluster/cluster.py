@@ -190,7 +190,7 @@ def _dns_is_ready(layout: Layout) -> bool:
     """Whether CoreDNS is ready on every node."""
     try:
         status = api.get(layout, DNS_PATH)["status"]
-    except (ToolError, KeyError):
+    except ToolError, KeyError:
         return False
     return bool(status.get("numberReady") == len(layout.nodes()))
 

@@ -127,7 +127,7 @@ class Layout:
         """The nodes of the cluster; none when there is no cluster."""
         try:
             count = int((self.state / "nodes").read_text("ascii"))
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return []
         return [self.node(index) for index in range(1, count + 1)]
 

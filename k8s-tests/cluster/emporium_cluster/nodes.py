@@ -112,7 +112,7 @@ def last_renewal(layout: Layout, node: Node) -> datetime:
     try:
         lease = api.get(layout, path)
         return datetime.fromisoformat(lease["spec"]["renewTime"])
-    except (ToolError, KeyError, ValueError):
+    except ToolError, KeyError, ValueError:
         return datetime.fromtimestamp(0, UTC)
 
 

@@ -88,7 +88,7 @@ class Group:
             except requests.exceptions.SSLError as error:
                 reason = f"TLS with {address} failed: {error}"
                 continue
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 continue
             if answer.status_code == HTTPStatus.OK:
                 return list(body["voters"]), ""

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 from emporium.core.contracts.rules.attribute_kinds import Attribute
 
-T = TypeVar("T")
 
-
-def with_fields(attributes: Iterable[Attribute], **options: Any) -> Callable[[type[T]], type[T]]:
+def with_fields[T](attributes: Iterable[Attribute], **options: Any) -> Callable[[type[T]], type[T]]:
     """A class decorator, to put below `@dataclass`, that appends a field for each attribute."""
 
     def decorate(cls: type[T]) -> type[T]:

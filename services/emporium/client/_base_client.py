@@ -6,17 +6,14 @@ import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from emporium.client import _start_frontend, addresses
 from emporium.client._calls import DEADLINE_S, Shared
 from emporium.client._transports import tls
 from emporium.client._transports.transport import Transport
 
-T = TypeVar("T", bound=Transport)
 
-
-class BaseClient(Generic[T]):
+class BaseClient[T: Transport]:
     """A client's settings and connections."""
 
     def __init__(

@@ -14,7 +14,7 @@ from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urljoin, urlsplit
 from uuid import UUID
 
@@ -44,7 +44,6 @@ MAX_REDIRECTS = 5
 KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
 
 LOGGER = logging.getLogger("emporium.client")
-Taken = TypeVar("Taken")
 _FAILING: ContextVar[Call] = ContextVar("failing")
 """The call that is failing over. The public `next_frontend`, which a subclass may override, has no
 argument for the call, and finds it here."""
@@ -184,7 +183,7 @@ class Call:
         """Whether the response's `Retry-After` exceeds the remaining time."""
         return (retry_after_s(answer) or 0.0) > self._left_s()
 
-    async def repeat(
+    async def repeat[Taken](
         self,
         take: Callable[[HttpAnswer | None], Taken | None],
         method: str,
@@ -322,7 +321,7 @@ class Call:
             authorization, redirect = "" if elsewhere else sent, response
         try:
             content = response.json()
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             content = {}
         return HttpAnswer(response.status_code, content, response.headers)
 

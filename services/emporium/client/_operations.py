@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
 from http import HTTPStatus
-from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, cast
+from typing import Any, Concatenate, Literal, Unpack, cast
 from uuid import UUID
 
 import msgspec
@@ -57,13 +57,10 @@ ReadLevel = Literal["linearizable", "primary", "local"]
 
 Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
 """Maps a response and an idempotency key to the purchase's outcome, or to None for a retry."""
-Decision = TypeVar("Decision")
 MAX_PAGE_ITEMS = 1_000
 _MAX_NAMED_ITEMS = 25
 _PURCHASES, _ITEM_WRITES = "/v1/purchases/{}", "/v1/item-writes/{}"
 _INVALID_CONTENT = (HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
-P = ParamSpec("P")
-R = TypeVar("R")
 
 
 class Operations(Call):
@@ -183,7 +180,7 @@ class Operations(Call):
             method, path, body, judge, key, deadline_s, may_be_used=bool(request_id)
         )
 
-    async def _decide(
+    async def _decide[Decision](
         self,
         method: str,
         path: str,
@@ -592,7 +589,7 @@ class Operations(Call):
         return answer.body
 
 
-def run(coroutine: Coroutine[Any, Any, R]) -> R:
+def run[R](coroutine: Coroutine[Any, Any, R]) -> R:
     """Run a coroutine without an event loop. Its transport must block instead of suspending."""
     try:
         coroutine.send(None)
@@ -601,7 +598,7 @@ def run(coroutine: Coroutine[Any, Any, R]) -> R:
     raise RuntimeError("a blocking call was suspended")
 
 
-def blocking(
+def blocking[**P, R](
     operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
 ) -> Callable[Concatenate[Any, P], R]:
     """Wrap a coroutine of `Operations` as a blocking method of `Client`."""
@@ -613,7 +610,7 @@ def blocking(
     return method
 
 
-def awaitable(
+def awaitable[**P, R](
     operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
 ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]:
     """Wrap a coroutine of `Operations` as a method of `AsyncClient`."""

@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import MISSING, fields
 from pickle import UnpicklingError
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def loads_old_pickles(cls: type[T]) -> type[T]:
+def loads_old_pickles[T](cls: type[T]) -> type[T]:
     """Make a class fill in defaults for the fields that an old pickle lacks. Put this decorator
     above `@dataclass(frozen=True, slots=True)`. Such a class pickles its values by position, so a
     new field must come last and have a default."""

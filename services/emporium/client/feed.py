@@ -6,7 +6,7 @@ import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from emporium.client._backoff import pauses
 from emporium.client._calls import LOGGER
@@ -17,7 +17,6 @@ from emporium.client.errors import NoAnswerError, StoreError
 from emporium.client.orders import Order, order_from
 
 FOLLOW_WAIT_S = 10
-_Page = TypeVar("_Page")
 
 
 @loads_old_pickles
@@ -54,11 +53,11 @@ def event_from(fields: Mapping[str, Any]) -> Event:
     )
 
 
-class _Position(Generic[_Page]):
+class _Position[Page]:
     """An iterator's place in the feed."""
 
     def __init__(
-        self, read: Callable[[str, int], _Page], after: str, *, follow: bool, retry: bool = False
+        self, read: Callable[[str, int], Page], after: str, *, follow: bool, retry: bool = False
     ) -> None:
         self.cursor = self._page_end = after
         self._read, self._follow = read, follow
@@ -81,7 +80,7 @@ class _Position(Generic[_Page]):
         self._pauses = self._pauses or pauses()
         return next(self._pauses)
 
-    def _next_page(self) -> _Page:
+    def _next_page(self) -> Page:
         return self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
 
     def _add(self, page: EventPage) -> bool:

@@ -57,7 +57,7 @@ class Control:
         reads the file, because tokens can be rotated while `emporium up` runs."""
         try:
             return read_tokens(self._launcher.folder.token_file)
-        except (OSError, UnicodeError):
+        except OSError, UnicodeError:
             return []
 
     def update(self, states: Mapping[str, str]) -> None:

@@ -362,7 +362,7 @@ class StoreFolder:
             hint = f"delete {path.name} to have a new token generated"
             try:
                 tokens = kind.parse(str(path))
-            except (ValueError, OSError):
+            except ValueError, OSError:
                 raise LocalError(f"{path} must be {kind.allowed}", hint) from None
             for token in tokens:
                 if (first := seen.setdefault(token, path)) != path:
@@ -372,7 +372,7 @@ class StoreFolder:
         """The operator token to send, or an empty string if it is missing or unreadable."""
         try:
             return "".join(read_tokens(self.token_file)[-1:])
-        except (OSError, UnicodeError):
+        except OSError, UnicodeError:
             return ""
 
     @contextmanager
@@ -421,7 +421,7 @@ def read_json(path: Path) -> dict[str, Any] | None:
         return None
     except OSError as error:
         raise LocalError(f"cannot read {path}: {error.strerror}") from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise LocalError(f"{path} is corrupt: invalid JSON", REMOVE_HINT) from None
     if not isinstance(content, dict):
         raise LocalError(f"{path} is corrupt: expected a JSON object", REMOVE_HINT)
@@ -494,7 +494,7 @@ def _replica_files(folder: StoreFolder) -> set[str]:
         return {each.name for each in replicas.glob("*/*")} or {
             each.name for path in replicas.iterdir() if path.is_dir() for each in path.iterdir()
         }
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return set()
     except OSError as error:
         raise LocalError(f"cannot read {error.filename}: {error.strerror}") from None

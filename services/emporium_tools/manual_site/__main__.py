@@ -42,7 +42,7 @@ def tracked_files() -> set[Path]:
     """Only these are published, because a checkout can hold keys or Terraform's state."""
     try:
         names = subprocess.check_output(["git", "ls-files", "-z"], encoding="utf-8")  # noqa: S607
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         sys.exit("The site publishes only files that Git tracks, so build it in a Git clone.")
     paths = map(Path, names.split("\0"))
     return {path for path in paths if path.is_file() and not path.is_symlink()}

@@ -159,6 +159,6 @@ def parsed(data: bytes) -> tuple[bytes, int] | None:
         request = next(parser)
         framed = {"CONTENT-LENGTH", "TRANSFER-ENCODING"} & {name for name, _ in request.headers}
         body = request.body.read() if framed else b""  # else it would read to the very end
-    except (ParseException, OSError, StopIteration, ValueError):
+    except ParseException, OSError, StopIteration, ValueError:
         return None
     return body, len(data) - len(parser.unreader.take_buffered())

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def eventually(
+def eventually[T](
     fact: Callable[[], T], what: str, timeout_s: float = 60.0, every_s: float = 0.01
 ) -> T:
     """The first true value of `fact`. Raises AssertionError, naming `what`, after `timeout_s`.

@@ -73,7 +73,7 @@ class Commands(Way):
             raise NotWrittenError(output.getvalue())
 
     def create(self, item, fields):
-        self._run("add-item", item, *map(_option, fields, fields.values()))
+        self._run("add-item", item, *map(_option, fields, fields.values(), strict=True))
 
     def change(self, item, name, value):
         self._run("edit-item", item, _option(name, value))
@@ -99,7 +99,7 @@ class File(Commands):
             writer = csv.writer(file)
             writer.writerow(self._labels.get(name, name) for name in names)
             for item, fields in items.items():
-                writer.writerow([item, *map(text_of, fields, fields.values())])
+                writer.writerow([item, *map(text_of, fields, fields.values(), strict=True)])
         self._run("import", str(self._path), *options)
 
     def create(self, item, fields):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 import uuid
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from werkzeug.wrappers import Request, Response
 
@@ -22,8 +22,8 @@ VERSION: Final = "v1.0.0-eksbuild.1"
 """The version of every add-on, for every Kubernetes version."""
 ADDON_SETTINGS: Final = ("addonVersion", "configurationValues", "serviceAccountRoleArn")
 
-Key: TypeAlias = tuple[str, str]
-Kept: TypeAlias = dict[Key, dict[str, Any]]
+type Key = tuple[str, str]
+type Kept = dict[Key, dict[str, Any]]
 
 
 class Parts:

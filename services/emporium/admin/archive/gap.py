@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, islice
-from typing import Final, TypeVar
+from typing import Final
 
 from emporium.admin.archive.layout import Header, History, read_header
 from emporium.admin.inspect.replay import UnsupportedState
@@ -27,7 +27,6 @@ MAX_NAMED: Final = 20
 MAX_READ: Final = 5_000
 """The most rows that are downloaded to name the items, because an archiver's uploads wait."""
 
-_Value = TypeVar("_Value")
 Holds = Callable[[int, str], bool]
 """Whether the store's ledger has the row with this number and hash."""
 
@@ -87,7 +86,7 @@ def gap_in_history(history: History, tip: Header, holds: Holds) -> Gap | None:
     return Gap(extent, items)
 
 
-def _count_leading(values: Sequence[_Value], is_shared: Callable[[_Value], bool]) -> int:
+def _count_leading[Value](values: Sequence[Value], is_shared: Callable[[Value], bool]) -> int:
     """Count the shared values by bisection. They come first, because a row's hash covers all
     earlier rows."""
     return bisect_left(values, 1, key=lambda each: not is_shared(each))

@@ -6,7 +6,7 @@ import re
 import secrets
 from collections.abc import Callable
 from time import sleep, time
-from typing import Final, TypeVar
+from typing import Final
 
 from emporium.admin.backup.object_store import Objects, StorageError, Throttled
 
@@ -16,7 +16,6 @@ ABANDONED_S: Final = 3600
 REWRITE_S: Final = 1.1
 _NAME: Final = re.compile(r"[0-9]{12}-[0-9a-f]{16}")
 _DATA: Final = bytes(range(256))
-_T = TypeVar("_T")
 
 
 def check_target(objects: Objects) -> str:
@@ -64,7 +63,7 @@ def _delete(objects: Objects, names: list[str]) -> str:
         return f"{problem} ({error.code})"
 
 
-def _rewrite(write: Callable[[], _T]) -> _T:
+def _rewrite[T](write: Callable[[], T]) -> T:
     """Retry a throttled write. R2 and Google Cloud Storage allow one write per second to a key."""
     try:
         return write()

@@ -167,7 +167,7 @@ def _temporary_beside(path: Path, retries: int = 20) -> tuple[int, str]:
             missing.mkdir(mode=0o700, exist_ok=True)
             sync_folder(missing.parent)
         return tempfile.mkstemp(prefix=".", dir=path.parent)
-    except (FileNotFoundError, FileExistsError):
+    except FileNotFoundError, FileExistsError:
         if not retries:
             raise
     return _temporary_beside(path, retries - 1)

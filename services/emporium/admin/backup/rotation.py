@@ -78,7 +78,7 @@ def read_ledger(path: Path) -> BackupLedger | None:
         if too_large or not first.endswith("\n"):
             return None
         backup = read_store_backup(path, lambda _: None)
-    except (OSError, LocalError):
+    except OSError, LocalError:
         return None
     end = Position(backup.catalog.ledger_length, backup.catalog.ledger_chain)
     return BackupLedger(path.name, end, backup.row_texts)

@@ -504,7 +504,7 @@ def _read_header(path: Path) -> dict[str, Any]:
         document = json.loads(path.read_text("utf-8-sig") if backups.is_document(first) else first)
     except OSError as error:
         raise LocalError(f"{path}: {error.strerror}") from None
-    except (ValueError, RecursionError, JournalError):
+    except ValueError, RecursionError, JournalError:
         raise LocalError(f"{path}: the backup is truncated or is not valid JSON") from None
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise LocalError(

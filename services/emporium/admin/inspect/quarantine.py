@@ -53,7 +53,7 @@ def outline(directory: Path, connect: Connect) -> Outline:
             group, last_index, rows, entry = connection.execute(_OUTLINE).fetchone()
         digest = json.loads(json.loads(entry)[4]).get("data_digest", "")
         return Outline(directory, str(group), int(last_index), rows, digest)
-    except (sqlite3.Error, OSError, ValueError, TypeError, LookupError):
+    except sqlite3.Error, OSError, ValueError, TypeError, LookupError:
         return Outline(directory)
 
 
@@ -101,6 +101,6 @@ def _used_digest(path: Path) -> str | None:
             data = json.dumps({"restored": json.loads(file.readline())["body"]["head"]})
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, TypeError, LookupError):
+    except OSError, ValueError, TypeError, LookupError:
         return ""
     return hashlib.blake2b(data.encode(), digest_size=16).hexdigest()

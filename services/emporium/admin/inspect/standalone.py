@@ -93,7 +93,7 @@ def _in_use(data: Path) -> bool:
 def _record(data: Path) -> ServiceRecord:
     try:
         return msgspec.json.decode((data / SERVICE_FILE).read_bytes(), type=ServiceRecord)
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return ServiceRecord()
 
 

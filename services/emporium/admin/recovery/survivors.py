@@ -158,7 +158,9 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     corrupt = replayable(role, (log for log in unchecked if log.name in unreadable))
     continued = tuple(copy for each in corrupt for copy in _continued(role, survivors, each))
     transfers += continued
-    placed = [each for each in map(partial(_placed, role), paths, logs) if each is not None]
+    placed = [
+        each for each in map(partial(_placed, role), paths, logs, strict=True) if each is not None
+    ]
     states = [Survivor(log, state) for _, log, state in placed]
     states.sort(key=lambda each: each.state.sales.length, reverse=True)
     transfers += [LedgerCopy(each.log.name, each.state.sales) for each in states]
@@ -302,7 +304,7 @@ def _placed(
             machine = CatalogState(table) if role == "catalog" else OrderState(table)
             machine.start(restore_bootstrap(backup, table))
             _check_rows(Rows(table, keys_of_rows), 0, backup.ledger_length)
-    except (DamagedState, OSError):
+    except DamagedState, OSError:
         return None
     origin = ReplicaLog(log.name, replace(log.report, group=backup.group), log.contents)
     return (

@@ -105,7 +105,7 @@ def _encoding(name: str) -> str:
     try:
         # Unlike `codecs.lookup`, this also rejects codecs such as base64 and idna.
         b"a".decode(name, "replace")
-    except (LookupError, UnicodeError):
+    except LookupError, UnicodeError:
         raise argparse.ArgumentTypeError(
             f"unknown encoding {name!r}; use a name such as cp1252"
         ) from None

@@ -52,7 +52,7 @@ def read_reports(
         health = frontend_health(cluster.get("health"))
         rows = (*frontends, *cluster["replicas"])
         return [_report(row, cluster["modes"], health) for row in rows]
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         raise LocalError(
             f"cannot read the status of {url}: {cluster.get('detail', 'unexpected response')}",
             "pass the URL of a frontend, such as http://127.0.0.1:8000",

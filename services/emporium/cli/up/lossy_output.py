@@ -61,5 +61,5 @@ class _LossyStream(io.TextIOBase):
                 self._has_lost, text = False, _LOST + text
             try:
                 write_unbuffered(self._stream, text)
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 self._has_lost = True

@@ -57,7 +57,7 @@ def _receive(sock: socket.socket, time_left: TimeLeft, buffer: memoryview) -> in
         while (seconds := min(time_left(), ends - time.monotonic())) > 0:
             try:
                 return sock.recv_into(buffer)
-            except (BlockingIOError, ssl.SSLWantReadError):
+            except BlockingIOError, ssl.SSLWantReadError:
                 _wait(wait_for_read, sock, seconds)
         raise TimeoutError
     finally:

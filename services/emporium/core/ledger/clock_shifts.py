@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from math import inf
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -12,8 +11,6 @@ from emporium.core.contracts.messages.catalog_requests import LedgerRecord, Orde
 from emporium.core.contracts.messages.clock import ClockShifted
 from emporium.core.contracts.messages.events import OrderChange
 from emporium.core.ledger.records import change_of
-
-_Hold = TypeVar("_Hold", Order, OrderChange)
 
 
 class ClockShifts:
@@ -37,7 +34,9 @@ class ClockShifts:
                 return shift
         return 0
 
-    def moved(self, order: _Hold, placed: int, until: float = inf) -> _Hold:
+    def moved[Hold: (Order, OrderChange)](
+        self, order: Hold, placed: int, until: float = inf
+    ) -> Hold:
         """The `order` with its `expires_at` adjusted for the clock resets between the ledger row
         that created the order (`placed`) and row `until`. A hold thus keeps its duration across a
         reset."""

@@ -9,17 +9,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 State = tuple[str, int, str]
 # The fields of a `State`. The last two describe its ledger.
 COMPARED: Final = ("digest", "length", "chain")
-Inventory = TypeVar("Inventory")
 Counts = Mapping[str, Mapping[str, int]]
 """The unit totals of each item, such as `bought` and `sold_back`."""
 
 
-class ComparedStates(Generic[Inventory]):
+class ComparedStates[Inventory]:
     """What the replicas of both groups have reported, and where they differ."""
 
     def __init__(self) -> None:

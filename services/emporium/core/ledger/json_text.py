@@ -19,7 +19,7 @@ def dump(value: object) -> str:
     as fast as `json`, which is the fallback for lone surrogates and integers beyond 64 bits."""
     try:
         return _encode(value).decode()
-    except (UnicodeError, OverflowError):
+    except UnicodeError, OverflowError:
         return _any_text(value)
 
 

@@ -308,7 +308,7 @@ class Ledger:
         last = first + len(texts) - 1
         # If some rows place no order, keep only the rows at which the order count rises.
         if texts and orders_in(texts[-1], last) < orders + len(texts):
-            counts = [orders, *map(orders_in, texts, range(first, last + 1))]
+            counts = [orders, *map(orders_in, texts, range(first, last + 1), strict=False)]
             texts = [text for at, text in enumerate(texts) if counts[at + 1] > counts[at]]
         yield from map(decode_row, texts)
 

@@ -55,4 +55,5 @@ def _read_part(role: str, part: dict[str, Any]) -> tuple[Backup, list[str]]:
     rows = list(state.rows(new_group=True))
     if len(keys_of_rows("", rows)) != body["ledger_length"]:
         raise Corrupt(f"the backup has {len(rows)} of {body['ledger_length']} sales")
-    return Backup(**body | {"voters": tuple(body["voters"]), "head": dump(state.head)}), rows
+    body |= {"voters": tuple(body["voters"]), "head": dump(state.head)}
+    return Backup(**body), rows

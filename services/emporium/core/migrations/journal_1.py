@@ -84,7 +84,7 @@ def _documents(
             raise Corrupt(f"checksum mismatch in the {name}")
         fields[name] = json.loads(text)[1:]
     genesis = Entry(*fields["genesis"]) if "genesis" in fields else None
-    snapshot = Snapshot(*[*fields["snapshot"], 0]) if "snapshot" in fields else None
+    snapshot = Snapshot(*fields["snapshot"] + [0]) if "snapshot" in fields else None
     found = (genesis.chain if genesis else "", snapshot.index if snapshot else 0)
     if found != (state.bootstrap, state.snapshot_index):
         raise Corrupt("the bootstrap entry or snapshot does not match the journal's state row")

@@ -15,7 +15,7 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec import structs
 
@@ -37,8 +37,6 @@ LEVEL: Final = 2
 """The feature level of a migrated journal. It stops releases of level 1 from opening the journal,
 because they would skip each `MigratedCommand`."""
 _PROGRESS_STEP: Final = 10_000
-
-Item = TypeVar("Item")
 
 
 def translate(directory: Path, target: Path, progress: Progress) -> None:
@@ -64,7 +62,9 @@ def translate(directory: Path, target: Path, progress: Progress) -> None:
             )
 
 
-def counted(items: Iterable[Item], total: int, unit: str, progress: Progress) -> Iterator[Item]:
+def counted[Item](
+    items: Iterable[Item], total: int, unit: str, progress: Progress
+) -> Iterator[Item]:
     """Yield `items` and report how many are done."""
     for done, item in enumerate(items):
         if done % _PROGRESS_STEP == 0:

@@ -67,7 +67,7 @@ class Attempts:
         self.lookup_since = began = SYSTEM.now_ms()
         try:
             return socket.getaddrinfo(*self.address, type=socket.SOCK_STREAM)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             slow = SYSTEM.now_ms() - began >= SLOW_LOOKUP_MS
             self.failure = Absence.NO_DNS if slow else Absence.UNRESOLVED
             raise

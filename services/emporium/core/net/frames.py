@@ -32,7 +32,6 @@ import json
 import struct
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -49,7 +48,6 @@ NONCE_BYTES = 16
 _LENGTH = struct.Struct(">I")
 _HEADER = struct.Struct(f">I{CODE_BYTES}s")  # the length of the body, and its MAC
 _NUMBER = struct.Struct(">cQ")
-Handshake = TypeVar("Handshake")
 
 
 class FrameError(ValueError):
@@ -198,7 +196,7 @@ def plain_frame(record: object) -> bytes:
     return _LENGTH.pack(len(body)) + body
 
 
-def plain_record(body: bytes, kind: type[Handshake], own: Versions) -> Handshake:
+def plain_record[Handshake](body: bytes, kind: type[Handshake], own: Versions) -> Handshake:
     """Decode the handshake record of class `kind` in `body`. Its message versions are checked
     first, because an unsupported version may have different fields. Raises FrameError, also if the
     record is `Rejected`."""
@@ -222,7 +220,7 @@ def body_length(prefix: bytes | bytearray, bound: int = MAXIMUM_BODY_BYTES) -> i
 def _check_version(body: bytes, own: Versions) -> None:
     try:
         plain = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise FrameError("the handshake is not valid JSON") from None
     match plain:
         case ["Challenge", int(newest), int(oldest), *_]:

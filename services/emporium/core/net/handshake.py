@@ -102,7 +102,7 @@ class Handshake:
             do_handshake_on_connect=False,
         )
 
-    def _detect_tls(self) -> Generator[int, None, None]:
+    def _detect_tls(self) -> Generator[int]:
         """Detect whether the connecting peer uses TLS. A TLS peer sends first, while a plain peer
         waits for the challenge. If a TLS peer sends nothing before `plain_at`, its handshake fails
         and it connects again."""
@@ -170,7 +170,7 @@ class Handshake:
             sock, peer, version, (incoming, outgoing), self._faults, self._credentials.min_version
         )
 
-    def _encrypt(self) -> Generator[int, None, None]:
+    def _encrypt(self) -> Generator[int]:
         while isinstance(self.connection, ssl.SSLSocket):
             try:
                 self.connection.do_handshake()
@@ -198,7 +198,7 @@ class Handshake:
         while len(data) < count:
             try:
                 part = self.connection.recv(count - len(data))
-            except (BlockingIOError, ssl.SSLWantReadError):
+            except BlockingIOError, ssl.SSLWantReadError:
                 yield selectors.EVENT_READ
                 continue
             except ssl.SSLWantWriteError:

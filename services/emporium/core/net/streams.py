@@ -132,7 +132,7 @@ class FrameSocket:
                 return self._socket.send(data)
             with self._tls_lock:
                 return self._socket.send(data)
-        except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+        except BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError:
             return 0
 
     def wait_to_send(self, timeout_s: float) -> None:

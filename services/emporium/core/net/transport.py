@@ -23,7 +23,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, TypeVar, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
 from emporium.core.contracts.messages.fault_requests import ChangeFaults, SlowDisk
@@ -72,7 +72,6 @@ GROUPS = ("catalog", "order")
 # The transport serves these requests itself, if the sender has the right role (`_own_request`).
 _OWN_REQUESTS = (ChangeFaults, SlowDisk, CopyRows)
 
-Key = TypeVar("Key", int, str, Name)
 Deliver = Callable[[object], bool]
 """Queues an event for the node; False when the queue is full."""
 
@@ -337,7 +336,9 @@ class StreamTransport:
         elif isinstance(record, Vitals) and record.name == (role, replica):
             self._deliver(Reported(record, self._clock.now_ms()))
 
-    def _remember(self, table: dict[Key, Stream], key: Key, stream: Stream, bound: int) -> None:
+    def _remember[Key: (int, str, Name)](
+        self, table: dict[Key, Stream], key: Key, stream: Stream, bound: int
+    ) -> None:
         if table.get(key) is not stream:
             with self._lock:
                 if len(table) < bound and not stream.closed:
@@ -380,6 +381,6 @@ class StreamTransport:
         self._deliver(Probed(replica, refused))
 
 
-def _forget(table: dict[Key, Stream], stream: Stream) -> None:
+def _forget[Key: (int, str, Name)](table: dict[Key, Stream], stream: Stream) -> None:
     for key in [key for key, held in table.items() if held is stream]:
         del table[key]

@@ -25,7 +25,7 @@ import math
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from msgspec import Struct
 
@@ -108,11 +108,11 @@ class HeldReply:
     timings: tuple[tuple[str, float], ...] = ()
 
 
-Need: TypeAlias = CommitCommand | ReadState | CallReplica | WaitForStep | JoinWaiters
-Steps: TypeAlias = Generator[Need, Any, HeldReply]
-Background: TypeAlias = Generator[Need, Any, None]
+type Need = CommitCommand | ReadState | CallReplica | WaitForStep | JoinWaiters
+type Steps = Generator[Need, Any, HeldReply]
+type Background = Generator[Need, Any]
 """Like `Steps`, for background work that no client waits for."""
-Handler: TypeAlias = Callable[[Context, Request], HeldReply | Steps]
+type Handler = Callable[[Context, Request], HeldReply | Steps]
 
 
 class _Shares(Protocol):

@@ -18,7 +18,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from emporium.contracts.edition import Edition
 from emporium.core.contracts.health.commands import RECOVER_CATALOG
@@ -92,7 +92,6 @@ ANSWER_GRACE_MS = 100.0
 timeout response that the service sends at the deadline."""
 
 _log = logs.logger("driver")
-Machine = TypeVar("Machine", bound=StateMachine)
 
 
 @dataclass(frozen=True, slots=True)
@@ -437,7 +436,7 @@ class ReplicaHandle:
         self._activity.close()
 
 
-def build_replica(
+def build_replica[Machine: StateMachine](
     settings: ReplicaSettings,
     edition: Edition,
     machine: Callable[[RowTable], Machine],
@@ -518,7 +517,7 @@ def _or_exit(restart: Callable[[], None]) -> None:
             leave_at_once(f"{type(error).__name__}: {error}", errors.FatalError.exit_code)
 
 
-def _assemble(
+def _assemble[Machine: StateMachine](
     settings: ReplicaSettings,
     make_machine: Callable[[RowTable], Machine],
     service: Callable[[Machine], Service],
@@ -542,7 +541,7 @@ def _assemble(
     except ValueError as error:
         folder.close()
         raise errors.SettingsError(f"{settings.name}: {error}") from error
-    except (Unsupported, errors.EmporiumError):
+    except Unsupported, errors.EmporiumError:
         folder.close()
         raise
     _warn_of_lease(core)

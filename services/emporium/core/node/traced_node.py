@@ -233,7 +233,7 @@ def _request_ids(entry: Entry) -> Iterable[str]:
     try:
         command = wire.decode(entry.command) if entry.kind == COMMAND else None
         return _request_ids_of(command)
-    except (wire.WireError, wire.Unsupported):  # the state machine reports it if the entry commits
+    except wire.WireError, wire.Unsupported:  # the state machine reports it if the entry commits
         return ()
 
 

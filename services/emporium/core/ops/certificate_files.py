@@ -9,12 +9,11 @@ import weakref
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from emporium.core.ops import watched_files
 from emporium.core.ops.clock import SYSTEM
 
-T = TypeVar("T")
 _Periods = list[tuple[float, float]]  # the validity of each certificate in a file, in Unix time
 _PEM: Final = re.compile(rb"-----BEGIN [A-Z0-9 ]*CERTIFICATE-----([^-]*)-----END")
 _VALIDITY: Final = re.compile(rb"\x30[\x1e\x20\x22]" + rb"(?:\x17\x0d|\x18\x0f)(\d{12,14}Z)" * 2)
@@ -23,7 +22,7 @@ here, because `ssl` decodes only the certificates of peers and CAs, not a proces
 _in_use: weakref.WeakValueDictionary[str, CertificateFiles[Any]] = weakref.WeakValueDictionary()
 
 
-class CertificateFiles(watched_files.WatchedFiles[T], Generic[T]):
+class CertificateFiles[T](watched_files.WatchedFiles[T]):
     """Certificate files that are reloaded when they change. A certificate outside its validity
     period is reported in `problem`, and never replaces a loaded certificate. At startup it is
     loaded anyway, because the process's ports that do not use it may still work."""

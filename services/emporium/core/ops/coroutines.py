@@ -14,10 +14,7 @@ import math
 import threading
 from collections import deque
 from collections.abc import Callable, Coroutine
-from typing import Any, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
+from typing import Any
 
 
 class _Timeouts:
@@ -124,7 +121,7 @@ def _resolve(future: asyncio.Future[bool], *, result: bool = False) -> None:
         future.set_result(result)
 
 
-def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+def run_blocking[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Run the coroutine to completion in this thread, and return its result. Raises RuntimeError if
     the coroutine suspends, which happens only on the event loop's thread."""
     try:
@@ -136,7 +133,7 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call was made on the event loop")
 
 
-def blocking(function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+def blocking[**P, T](function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
     """Wrap a coroutine function as a blocking function, for use outside the event loop."""
 
     @functools.wraps(function)

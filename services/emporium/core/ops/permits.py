@@ -10,12 +10,9 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
-from typing import Generic, TypeVar
-
-Client = TypeVar("Client")
 
 
-class ConnectionPermits(Generic[Client]):
+class ConnectionPermits[Client]:
     """The clients that hold a permit, in order of arrival. Thread-safe. Times are in ms."""
 
     def __init__(self, bound: int, patience_ms: float) -> None:

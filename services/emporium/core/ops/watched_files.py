@@ -6,16 +6,15 @@ import threading
 import weakref
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from emporium.core.ops.telemetry import logs
 
-T = TypeVar("T")
 _log = logs.logger("reload")
 _watched: weakref.WeakValueDictionary[str, WatchedFiles[Any]] = weakref.WeakValueDictionary()
 
 
-class WatchedFiles(Generic[T]):
+class WatchedFiles[T]:
     """Keeps in `value` the last successful result of `load`, and reloads it when a file changes.
     `problem` says why the files' present content is not in use, and is otherwise empty.
     Thread-safe."""

@@ -78,7 +78,7 @@ def _any_record(_: type, plain: Any) -> Record | None:
         return None
     try:
         kind = _kinds[plain[0]]
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         raise _no_record(plain) from None
     try:
         return msgspec.convert(plain, kind, dec_hook=_any_record)

@@ -256,7 +256,7 @@ class DataFolder:
             self.close()
             kind = DiskFull if is_full(error, self.folder / JOURNAL) else JournalError
             raise kind(f"cannot use the data directory {self.folder}: {error}") from error
-        except (FatalError, Unsupported):
+        except FatalError, Unsupported:
             self.close()
             raise
 

@@ -188,7 +188,7 @@ class Journal:
         except (ValueError, OverflowError) as error:  # text or numbers that no valid row has
             self._close_unchanged()
             raise Corrupt(f"the journal is corrupt: {error}") from error
-        except (JournalError, Unsupported):
+        except JournalError, Unsupported:
             self._close_unchanged()
             raise
         self._state = contents.state

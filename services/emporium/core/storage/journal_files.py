@@ -33,7 +33,7 @@ class JournalFiles:
         for path, opened in self._opened.items():
             try:
                 found = os.stat(path)  # noqa: PTH116
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 raise JournalLost(f"{path} was deleted or moved while in use") from None
             if (found.st_dev, found.st_ino) != (opened.st_dev, opened.st_ino):
                 raise JournalLost(f"{path} was replaced while in use")

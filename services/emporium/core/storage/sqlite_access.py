@@ -6,7 +6,6 @@ import os
 import sqlite3
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.errors import JournalError
@@ -17,8 +16,6 @@ MIN_VERSION = (3, 36, 0)
 BUSY_TIMEOUT_MS = 30_000.0
 _RETRY_MS = 10.0
 _CONTENTION = (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED, sqlite3.SQLITE_PROTOCOL)
-
-Result = TypeVar("Result")
 
 
 def check_version() -> None:
@@ -35,7 +32,7 @@ def error_code(error: BaseException) -> int:
     return int(getattr(error, "sqlite_errorcode", 0) or 0)
 
 
-def retry_busy(attempt: Callable[[], Result]) -> Result:
+def retry_busy[Result](attempt: Callable[[], Result]) -> Result:
     """Retry while another connection holds a lock, for `BUSY_TIMEOUT_MS` after the first failure.
     SQLite's own busy handler is not called for every kind of contention."""
     deadline = None

@@ -8,14 +8,13 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import shielded
 from emporium.local.readiness import POLL_S
 
 STOP_S: Final = 10.0
-T = TypeVar("T")
 
 
 @contextmanager
@@ -44,7 +43,7 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def wait_until(
+def wait_until[T](
     result: Callable[[], T | None],
     timeout_s: float,
     error: LocalError,

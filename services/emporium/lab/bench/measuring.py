@@ -9,10 +9,6 @@ from __future__ import annotations
 import statistics
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +98,7 @@ class Aim:
         return f"{self.text}: {'met' if self.met(value) else 'not met'}"
 
 
-def alternate(
+def alternate[K, V](
     systems: Iterable[K],
     rounds: int,
     measure: Callable[[K, int], V],

@@ -108,7 +108,9 @@ class Gradebook:
         rules = self._metadata["rules"] or "none, so each file sets its own allowances"
         sections = [_section(index, row) for index, row in enumerate(self._rows)]
         overview: list[Block] = [
-            Paragraph("{date}, Emporium {version}. Rules: ".format_map(self._metadata) + rules),
+            Paragraph(
+                "{date}, Emporium {version}. Rules: ".format_map(self._metadata) + str(rules)
+            ),
             DataTable(("Submission", "Verdict", "Runs passed", "Failures by check"), rows),
             report.headline(report.worst(verdicts), verdicts),
         ]

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from emporium.admin.inspect.digests import AutomaticRestock
 from emporium.client.orders import BUY, READ
@@ -21,7 +21,6 @@ from emporium.lab.check_lab.stock import StockAccount
 from emporium.lab.checkers.history import OK, REFUSED
 from emporium.lab.workload.engine import Behavior, LoadEngine
 
-T = TypeVar("T")
 LOOKUPS: Final = 3
 """The number of consecutive lookups that must show the correct stock. One is not enough, because a
 frontend may send each lookup to another replica."""
@@ -244,7 +243,7 @@ class Shopper:
         else:
             self.notes.append("Orders were not read back, because api.order is empty.")
 
-    def _insist(self, step: Callable[[], T]) -> T:
+    def _insist[T](self, step: Callable[[], T]) -> T:
         """Retry `step` until all of its requests succeed. Raises Failure or NotChecked if a request
         still fails after `failover_seconds`, or fails definitively before any fault was injected.
         An outage without a fault may last until `outage.deadline` instead."""

@@ -22,7 +22,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from itertools import filterfalse
 from operator import itemgetter
-from typing import Generic, TypeVar
 
 from msgspec import structs
 
@@ -56,32 +55,30 @@ from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 _TRANSITIONS = {(HELD, CONFIRMED), (HELD, CANCELLED), (HELD, EXPIRED), (CONFIRMED, CANCELLED)}
 # For each ordered item: its used items, and the units taken of each per ordered unit.
 _Uses = dict[str, tuple[tuple[str, int], ...]]
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value")
 
 
 class IllegalEventError(Exception):
     """The rules do not allow an event at its position."""
 
 
-class _Versions(Generic[_Key, _Value]):
+class _Versions[Key, Value]:
     """A mapping that keeps old values, so that it can be read as of any feed position."""
 
     def __init__(self) -> None:
-        self._versions: dict[_Key, list[tuple[int, _Value]]] = {}
+        self._versions: dict[Key, list[tuple[int, Value]]] = {}
 
     def __len__(self) -> int:
         return len(self._versions)
 
-    def put(self, key: _Key, position: int, value: _Value) -> None:
+    def put(self, key: Key, position: int, value: Value) -> None:
         self._versions.setdefault(key, []).append((position, value))
 
-    def get(self, key: _Key, position: int) -> _Value | None:
+    def get(self, key: Key, position: int) -> Value | None:
         versions = self._versions.get(key, [])
         count = bisect_right(versions, position, key=itemgetter(0))
         return versions[count - 1][1] if count else None
 
-    def values(self, position: int) -> Iterator[_Value]:
+    def values(self, position: int) -> Iterator[Value]:
         """Yield each key's value at `position`, in the sequence in which the keys were added."""
         for key in self._versions:
             if (value := self.get(key, position)) is None:

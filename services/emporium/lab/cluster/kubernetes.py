@@ -19,7 +19,7 @@ import socket
 import ssl
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from emporium.admin.public_ports import PublicPorts
 from emporium.core.ops.config.settings import ClientSettings
@@ -59,8 +59,6 @@ SILENT_S: Final = 30.0
 REFUSALS: Final = (400, 401, 403, 404, 409, 422)
 """The HTTP statuses of a rejected request. Other errors mean that the API server, or a kubelet
 behind it, has failed."""
-
-T = TypeVar("T")
 
 
 class RefusedError(OSError):
@@ -223,7 +221,7 @@ class KubernetesCluster(HttpCluster):
 
         self._retry(delete, f"cannot delete {pod}")
 
-    def _retry(self, request: Callable[[], T], failure: str) -> T:
+    def _retry[T](self, request: Callable[[], T], failure: str) -> T:
         """Send a request to the API server, and retry while it does not respond. Raises
         FaultInjectionError with a message that begins with `failure`."""
         found: list[T] = []

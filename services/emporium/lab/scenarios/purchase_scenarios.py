@@ -60,7 +60,7 @@ def _invalidate_cache_entries(context: ScenarioContext, store: Store, book: str)
     try:
         price = int(store.get(f"/v1/items/{book}?read=primary")["price"])
         operator.change(book, price=price)
-    except (StoreError, KeyError):  # can happen during a leader change; the caller retries
+    except StoreError, KeyError:  # can happen during a leader change; the caller retries
         return False
     finally:
         operator.close()

@@ -13,9 +13,7 @@ from collections import Counter, deque
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
-T = TypeVar("T")
 Iteration = Callable[[], None]
 
 
@@ -34,7 +32,7 @@ class Behavior:
     iterations: int = 0  # 0: until stopped
 
 
-class LoadEngine(Generic[T]):
+class LoadEngine[T]:
     """Runs each client in a thread and collects counters and samples of type `T`."""
 
     def __init__(

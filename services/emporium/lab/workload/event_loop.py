@@ -13,14 +13,13 @@ import selectors
 import socket
 import time
 from collections.abc import Generator, Iterable
-from typing import Final, TypeVar
+from typing import Final
 
-T = TypeVar("T")
 Wait = tuple[socket.socket | None, int, float]
 """The value that a coroutine yields in order to wait: a socket, its selector events, and the
 monotonic time at which TimeoutError is raised in the coroutine. Without a socket, the coroutine
 sleeps until that time."""
-Steps = Generator[Wait, None, T]
+type Steps[T] = Generator[Wait, None, T]
 
 TICK_S: Final = 0.05
 """The interval at which socket timeouts are checked."""

@@ -174,7 +174,7 @@ class OrderLookups:
 
     def wait(
         self, context: Context, condition: Callable[[], bool], deadline: float
-    ) -> Generator[Need, Any, None]:
+    ) -> Generator[Need, Any]:
         """Suspend the request until `condition` holds or the deadline passes. Return at once if
         `WAITING_LIMIT` requests are already waiting."""
         if self._waiting < WAITING_LIMIT:

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import json
-from typing import Any, TypeVar
+from typing import Any
 
 from emporium.core.replication.effects import Persist
 from emporium.core.replication.snapshots.rows import Row
 from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
-
-State = TypeVar("State", CatalogState, OrderState)
 
 
 def row_texts(state: CatalogState | OrderState) -> list[str]:
@@ -24,7 +22,7 @@ def whole(state: CatalogState | OrderState) -> tuple[str, list[str]]:
     return state.head(), row_texts(state)
 
 
-def restarted(state: State, head: str = "") -> State:
+def restarted[State: (CatalogState, OrderState)](state: State, head: str = "") -> State:
     """A new state machine over the same rows, with the same head or with this one."""
     kind = type(state)
     journal = MemoryJournal(lambda: "a")

@@ -113,7 +113,7 @@ class S3Server:
             for _ in range(2):  # SeaweedFS accepts one write at once, and the next after 13 s
                 client.put_object(Bucket=self.bucket, Key=".ready", Body=b"ready")
             client.delete_object(Bucket=self.bucket, Key=".ready")
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             return False
         return True
 

@@ -120,7 +120,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
 def _advising_repeat(status: Console) -> Iterator[None]:
     try:
         yield
-    except (KeyboardInterrupt, StoreError):
+    except KeyboardInterrupt, StoreError:
         status.line("Not finished. Repeat the command to continue and to list all refunds.")
         raise
 

@@ -48,7 +48,7 @@ def signal_named(text: str) -> signal.Signals:
             return signal.Signals(int(text))
         name = text.upper()
         return signal.Signals[name if name.startswith("SIG") else f"SIG{name}"]
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise CommandLineError(
             f"unknown signal {text!r}", "use a signal number or a name such as KILL, TERM or INT"
         ) from None

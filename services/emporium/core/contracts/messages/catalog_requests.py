@@ -7,8 +7,6 @@ ledger row is "visible" once no cache can still serve older data.
 
 from __future__ import annotations
 
-from typing import TypeAlias
-
 from emporium.core.contracts.messages.events import LedgerEvent, Line, OrderStatus
 from emporium.core.contracts.rules.attributes import (
     NO_ITEM_ATTRIBUTES,
@@ -50,7 +48,7 @@ class _ExtendedItemDetails(ItemDetails, frozen=True):
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
 
 
-_Item: TypeAlias = ItemView | ItemDetails | _ExtendedItemDetails
+_Item = ItemView | ItemDetails | _ExtendedItemDetails
 
 
 class Sale(Record, frozen=True):
@@ -67,7 +65,7 @@ class Sale(Record, frozen=True):
     chain: str
 
 
-LedgerRecord: TypeAlias = Sale | LedgerEvent
+LedgerRecord = Sale | LedgerEvent
 """A row of the ledger. Its `number` is the row's sequence number."""
 
 
@@ -87,7 +85,7 @@ class _ExtendedOrder(Order, frozen=True):
     attributes: OrderAttributes
 
 
-AnyOrder: TypeAlias = Order | _ExtendedOrder
+AnyOrder = Order | _ExtendedOrder
 
 
 # --- requests and their responses ---

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final, Literal, TypeAlias
+from typing import ClassVar, Final, Literal
 
 from msgspec import Struct
 
@@ -121,8 +121,8 @@ class _ExpiredBatch(Record, frozen=True):
     customer_units: tuple[tuple[Int64, str, Int64], ...]
 
 
-AnyChange: TypeAlias = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
-RowChange: TypeAlias = AnyChange | _ExpiredBatch | ClockShifted
+AnyChange = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
+RowChange = AnyChange | _ExpiredBatch | ClockShifted
 
 
 class LedgerEvent(Record, frozen=True):

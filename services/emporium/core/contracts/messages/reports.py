@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, TypeAlias
+from typing import ClassVar
 
 from emporium.core.contracts.messages.catalog_requests import ItemDetails, _ExtendedItemDetails
 from emporium.core.contracts.messages.events import OrderStatus, Part
@@ -95,7 +95,7 @@ class OrdersAt(OrderList, frozen=True):
     chain: str
 
 
-Report: TypeAlias = ReadSales | ReadHistory | ListNewest | ListOrdersAt
+Report = ReadSales | ReadHistory | ListNewest | ListOrdersAt
 """The queries to the order group."""
 
 

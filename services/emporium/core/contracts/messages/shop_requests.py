@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final, Literal, TypeAlias
+from typing import ClassVar, Final, Literal
 
 from emporium.core.contracts.messages.catalog_requests import (
     REASONS,
@@ -283,7 +283,7 @@ class _ExtendedEditItems(EditItems, frozen=True):
         return max(needed, default=EVENTS_LEVEL)
 
 
-_ItemWrite: TypeAlias = CreateItems | EditItems | _ExtendedCreateItems | _ExtendedEditItems
+_ItemWrite = CreateItems | EditItems | _ExtendedCreateItems | _ExtendedEditItems
 
 
 class ForwardItems(ShopRecord, frozen=True):

@@ -10,7 +10,7 @@ earlier releases.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from msgspec import Struct
 from msgspec.structs import astuple, replace
@@ -30,9 +30,6 @@ from emporium.core.contracts.rules.attributes import (
     OrderAttributes,
 )
 from emporium.core.replication.wire import Int64, Record
-
-R = TypeVar("R", bound=Struct)
-Batch = TypeVar("Batch", events.ItemBatch, shop.CreateItems, shop.EditItems)
 
 # ruff: noqa: SLF001 - these classes cannot be renamed, because stored data has their names
 _EXTENDED: Final[Mapping[type, type]] = {
@@ -85,7 +82,7 @@ def shown_attributes(record: Any) -> Attributes | None:
     return replace(stored, occupied=stored.capacity - record.stock + stored.uncounted_units)
 
 
-def extended(record: R, attributes: Attributes | None) -> R:
+def extended[R: Struct](record: R, attributes: Attributes | None) -> R:
     """The record with exactly these extended attributes, or as its base class if none is set."""
     if released := _RELEASED.get(type(record)):
         record = released(*astuple(record)[:-1])
@@ -114,12 +111,12 @@ def order_attributes(order: object) -> OrderAttributes:
     return getattr(order, "attributes", NO_ORDER_ATTRIBUTES)
 
 
-def with_extended(order: R, **values: Any) -> R:
+def with_extended[R: Struct](order: R, **values: Any) -> R:
     """Copy an order or a change of an order, and set the extended attributes in `values`."""
     return extended(order, replace(order_attributes(order), **values))
 
 
-def with_item_values(item: R, values: Mapping[str, Any]) -> R:
+def with_item_values[R: Struct](item: R, values: Mapping[str, Any]) -> R:
     """Copy an ItemState or ItemDetails, and set the attributes in `values`. Other extended
     attributes are reset."""
     own, attributes = split({**values, "occupied": None}, ItemAttributes)
@@ -132,7 +129,7 @@ def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.
     return extended(replace(cart, **own), attributes)
 
 
-def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
+def split[R: Struct](values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
     """Split values into those with a dedicated field in the record, and the extended attributes."""
     own = {name: value for name, value in values.items() if name in _OWN_FIELDS}
     return own, kind(**{name: value for name, value in values.items() if name not in own})
@@ -179,7 +176,7 @@ def in_use(items: Sequence[object]) -> list[Attribute]:
     ]
 
 
-def batch_of(batch: Batch) -> Batch:
+def batch_of[Batch: (events.ItemBatch, shop.CreateItems, shop.EditItems)](batch: Batch) -> Batch:
     """Convert a batch and all its items to their extended classes if any item is extended. Call
     this on every new batch."""
     if type(batch) in _RELEASED or not any(map(extension, batch.items)):

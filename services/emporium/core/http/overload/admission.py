@@ -10,18 +10,16 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from emporium.core.http.overload.request_queue import Line, QueuedRequest
 from emporium.core.ops.errors import Overloaded
-
-T = TypeVar("T")
 
 SWEEP_MS: Final = 20.0
 """The minimum interval between checks for timed-out requests, which are rejected in batches."""
 
 
-class Admission(Generic[T]):
+class Admission[T]:
     """Admits requests through one queue (`line`). This class is not thread-safe, so the queue's
     permits must be released only on the event loop."""
 

@@ -9,9 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 COST_BUDGET: Final = 64
 """A lane yields to the loop once the costs of the requests that it has started add up to this
@@ -20,7 +18,7 @@ REST_MS: Final = 0.1
 """How long a lane pauses for each unit of cost by which it has exceeded `COST_BUDGET`."""
 
 
-class Lane(Generic[T]):
+class Lane[T]:
     """Starts the requests of one kind in arrival order, and yields after spending `COST_BUDGET`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, start: Callable[[T, int], int]) -> None:

@@ -19,7 +19,7 @@ IN_PASSES: Final = ContextVar("in passes", default=False)
 
 
 @types.coroutine
-def next_pass() -> Generator[None, None, None]:
+def next_pass() -> Generator[None]:
     """End a stage of the current request, by yielding to the loop if `IN_PASSES` is set."""
     if IN_PASSES.get():
         yield

@@ -10,18 +10,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from emporium.core.ops.coroutines import Wakeup
-
-T = TypeVar("T")
 
 MAX_WAIT_MS: Final = 20.0
 """How long a request waits for the previous request to end before it is sent anyway. Without this
 limit, readers would wait for a stalled replica twice: in the previous request and in their own."""
 
 
-class _Request(Generic[T]):
+class _Request[T]:
     __slots__ = ("due", "readers", "sent")
 
     def __init__(self) -> None:
@@ -30,7 +28,7 @@ class _Request(Generic[T]):
         self.readers: list[asyncio.Future[T]] = []  # all readers except the one that sends it
 
 
-class SharedReads(Generic[T]):
+class SharedReads[T]:
     """Tracks the newest unfinished request for each key. If there is none, a read is sent at
     once."""
 

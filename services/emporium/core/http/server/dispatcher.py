@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import math
-import sys
 from collections.abc import Callable
 from email.utils import formatdate
 from functools import partial
@@ -53,7 +52,6 @@ together, and each may be retried immediately."""
 _INVALID: Final = range(400, 406)
 _RETRYABLE: Final = 429  # the lowest status that may have `Retry-After`
 
-_EAGER: Final[dict[str, Any]] = {"eager_start": True} if sys.version_info >= (3, 12) else {}
 _log = logs.logger("worker")
 
 _Request = tuple[ClientConnection, float]  # the request's connection and arrival time in ms
@@ -179,7 +177,7 @@ class Dispatcher:
             connection.close_after_response()
             late = True
         serving = self._serve(connection, arrived, permit, late=late)
-        asyncio.Task(serving, loop=self.loop, context=contextvars.Context(), **_EAGER)
+        asyncio.Task(serving, loop=self.loop, context=contextvars.Context(), eager_start=True)
         return 1 if late else cost
 
     async def _serve(

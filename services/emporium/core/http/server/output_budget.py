@@ -33,7 +33,7 @@ def kernel_bytes(sock: socket.socket) -> int:
             size = sock.getsockopt(socket.SOL_SOCKET, _SO_NWRITE)
         else:
             size = int.from_bytes(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
-    except (OSError, ValueError):  # ValueError means that the socket is closed
+    except OSError, ValueError:  # ValueError means that the socket is closed
         return 0
     return size
 

@@ -77,7 +77,7 @@ def _body(environ: WSGIEnvironment) -> dict[str, Any]:
     content = stream.getvalue() if isinstance(stream, io.BytesIO) else b""
     try:
         document = json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return _form(content[:_MAX_VALUE].decode(errors="replace"))
     return document if isinstance(document, dict) else {}
 

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Final, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 MAX_CACHED_BYTES: Final = 256
 
 
-def cached_if_short(function: Callable[..., T], entries: int) -> Callable[..., T]:
+def cached_if_short[T](function: Callable[..., T], entries: int) -> Callable[..., T]:
     """Wrap `function` in an LRU cache that is bypassed if the first argument is long. Clients
     choose that argument, and could otherwise fill the cache with large entries."""
     cached = lru_cache(entries)(function)

@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache, cached_property, reduce
 from types import NoneType
-from typing import Any, Final, Generic, Literal, TypeVar, get_args, get_origin
+from typing import Any, Final, Literal, get_args, get_origin
 
 import msgspec
 from msgspec import Meta, Struct, inspect
@@ -24,9 +24,6 @@ from msgspec import Meta, Struct, inspect
 from emporium.core.http.web import web
 from emporium.core.http.web.nulls import without_nulls
 from emporium.core.ops.errors import BadRequest
-
-T = TypeVar("T")
-S = TypeVar("S", bound=Struct)
 
 PORTABLE_PATTERN: Final = "x-pattern"
 """The JSON Schema key that carries a string's pattern for the OpenAPI document. The standard key
@@ -54,13 +51,13 @@ def field_names(struct: type[Struct]) -> tuple[str, ...]:
     return tuple(field.encode_name for field in _fields(struct))
 
 
-def body(struct: type[S]) -> S:
+def body[S: Struct](struct: type[S]) -> S:
     """Parse and validate the current request's JSON body as a `struct`. Raises BadRequest, and
     werkzeug's errors for HTTP 413 and 415."""
     return convert(web.json_body(*field_names(struct)), struct)
 
 
-def convert(document: Mapping[str, object], struct: type[S]) -> S:
+def convert[S: Struct](document: Mapping[str, object], struct: type[S]) -> S:
     """Validate a parsed JSON object, and convert it to a `struct`. Raises BadRequest."""
     try:
         return msgspec.convert(document, struct)
@@ -69,7 +66,7 @@ def convert(document: Mapping[str, object], struct: type[S]) -> S:
 
 
 @dataclass(frozen=True)
-class Parameter(Generic[T]):
+class Parameter[T]:
     """A path, query or header parameter, for both its route and the OpenAPI document."""
 
     name: str
@@ -106,7 +103,7 @@ class Parameter(Generic[T]):
         )
 
 
-def _convert_fields(document: Mapping[str, object], struct: type[S], prefix: str) -> S:
+def _convert_fields[S: Struct](document: Mapping[str, object], struct: type[S], prefix: str) -> S:
     web.reject_unknown_fields(document, field_names(struct), prefix)
     document = without_nulls(document, keep=_nullable(struct))
     # Try msgspec again now that the nulls are gone. Otherwise a large cart with a null in every

@@ -5,20 +5,17 @@ from __future__ import annotations
 import argparse
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 from emporium.core.ops.config.setting_kinds import Kind
 
-_T = TypeVar("_T")
 
-
-def of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
+def of_kind[T](kind: Kind[T]) -> Callable[[str], T]:
     """A type for argparse that parses its argument like a setting of this `kind`."""
 
-    def parse(text: str) -> _T:
+    def parse(text: str) -> T:
         try:
             return kind.parse(text)
-        except (ValueError, KeyError, OSError):
+        except ValueError, KeyError, OSError:
             raise argparse.ArgumentTypeError(f"{text!r} must be {kind.allowed}") from None
 
     return parse

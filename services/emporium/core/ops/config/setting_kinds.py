@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, Generic, Literal, TypeVar
+from typing import Any, Final, Literal
 
 from emporium.core.ops.files import PATH_BYTES, fits
 from emporium.core.ops.text_files import NOT_UNICODE, decoded, is_garbled
@@ -15,8 +15,6 @@ from emporium.core.ops.text_files import NOT_UNICODE, decoded, is_garbled
 PREFIX: Final = "EMPORIUM_"
 LAST_PORT: Final = 65_535
 SECRET_LENGTH: Final = 16  # the minimum in characters, so that a secret cannot be guessed
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +60,7 @@ def default_addresses(role: str, count: int) -> tuple[Address, ...]:
 
 
 @dataclass(frozen=True, slots=True)
-class Kind(Generic[T]):
+class Kind[T]:
     """A value type. `parse` raises for an invalid string, and `allowed` describes the valid
     values."""
 
@@ -251,7 +249,7 @@ DATA_DIR: Final = Kind(
 
 
 @dataclass(frozen=True, slots=True)
-class Setting(Generic[T]):
+class Setting[T]:
     """The definition of one setting. If it is unset, `derived` computes its value from the earlier
     fields. Without `derived`, the string `default` is parsed instead.
 

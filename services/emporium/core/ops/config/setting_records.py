@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields, replace
 from fnmatch import fnmatchcase
 from functools import cache
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from emporium.contracts.edition import SHOP
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
@@ -71,13 +71,11 @@ _SCOPES: Final = {
     " REVISION LOCK_WAIT_MS PLAIN_HTTP TLS_MODE *_OFFSET *_DIR *_FILE",
 }
 
-T = TypeVar("T")
-
 
 # --- helpers that define a setting ---
 
 
-def _setting(
+def _setting[T](
     kind: Kind[T],
     default: str,
     meaning: str,

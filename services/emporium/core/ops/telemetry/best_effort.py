@@ -5,20 +5,17 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from contextlib import suppress
-from typing import ParamSpec, TypeVar
 
 from emporium.core.ops.telemetry import logs
 
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 _log = logs.logger("telemetry")
 
 
-def best_effort(function: Callable[_P, _T]) -> Callable[_P, _T | None]:
+def best_effort[**P, T](function: Callable[P, T]) -> Callable[P, T | None]:
     """Make the function log an error and return None, instead of raising it."""
 
     @functools.wraps(function)
-    def guarded(*arguments: _P.args, **options: _P.kwargs) -> _T | None:
+    def guarded(*arguments: P.args, **options: P.kwargs) -> T | None:
         try:
             return function(*arguments, **options)
         except Exception:  # noqa: BLE001 (logged)

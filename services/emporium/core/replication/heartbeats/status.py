@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from msgspec.structs import astuple
 
@@ -37,7 +37,7 @@ def heartbeat(replica: ReplicaState, stamp: int) -> m.Heartbeat:
     )
     if replica.level == levels.BASE:
         return plain
-    fields = (*astuple(plain), replica.level)
+    fields: tuple[Any, ...] = (*astuple(plain), replica.level)
     return m.LevelHeartbeat(*fields)
 
 

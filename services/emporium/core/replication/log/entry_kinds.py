@@ -41,6 +41,6 @@ def check_entry(entry: m.Entry) -> None:
 def _keys_of(text: str) -> list[str]:
     try:
         document = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     return list(document) if isinstance(document, dict) else []

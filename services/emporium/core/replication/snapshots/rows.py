@@ -244,7 +244,9 @@ class Rows:
         """Return `matching_numbers` for each key, newest row first. A single query finds the newest
         row of every key."""
         if isinstance(self.table, BulkLookups):
-            return map(self._from_newest, keys, self.table.newest(keys, self._on_disk))
+            return map(
+                self._from_newest, keys, self.table.newest(keys, self._on_disk), strict=False
+            )
         return map(self._from_newest, keys, repeat(-1))
 
     def _from_newest(self, key: str, stored: int) -> Iterator[int]:
@@ -320,7 +322,7 @@ class Rows:
 
     def take(self) -> list[Row]:
         """Like `take_columns`, but return `Row` objects."""
-        return list(map(Row, *self.take_columns()))
+        return list(map(Row, *self.take_columns(), strict=False))
 
     def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:
         """Mark the waiting rows as batched, and return their numbers, keys and texts for writing.
@@ -334,7 +336,9 @@ class Rows:
         self._taken, self.waiting_characters = self.length, 0
         if self.table.last <= taken:
             return numbers, keys, texts
-        new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))
+        new = list(
+            map(ne, texts, chain(self.table.after(taken, len(texts)), repeat("")), strict=False)
+        )
         return list(compress(numbers, new)), list(compress(keys, new)), list(compress(texts, new))
 
     def persisted(self, last: int = 2**62) -> None:

@@ -37,7 +37,7 @@ def with_offset(text: str, zone: str, *, is_end: bool) -> str:
     try:
         clock = time.fromisoformat(f"{int(hour):02}{minutes}{half or ''}") if minutes else time()
         local = datetime.combine(day, clock) + timedelta(days=is_end and not minutes)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise ValueError("is not a valid time") from None
     if not zone:
         raise ValueError("has no offset; --time-zone NAME names its zone, such as Europe/Berlin")

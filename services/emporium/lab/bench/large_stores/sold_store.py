@@ -49,12 +49,13 @@ def write_sold_store(
     )
     table = folder.root / "table"
     write_rows(table, _rows(sales, first_chain(data), progress), _keys)
-    ledger = [sales, json.loads(RowsOfFile(table).text(sales) or "")[-2]]
+    chain = json.loads(RowsOfFile(table).text(sales) or "")[-2]
+    ledger = [sales, chain]
     heads = {
         "catalog": _catalog_head(data, ledger),
         "order": _changed(OrderState().head(), orders=ledger, pieces={ITEM: [sales, 0]}),
     }
-    place_replicas(folder, table, heads, (sales, ledger[1]), progress)
+    place_replicas(folder, table, heads, (sales, chain), progress)
 
 
 def place_replicas(

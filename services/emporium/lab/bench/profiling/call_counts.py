@@ -87,7 +87,7 @@ def report(versions: Sequence[str], load: Load, output: Path) -> None:
     results = []
     with tempfile.TemporaryDirectory(prefix="emporium-") as name:
         directories = [Path(tempfile.mkdtemp(dir=name)) for _ in versions]
-        sources = [*map(_source, versions, directories)]
+        sources = [*map(_source, versions, directories, strict=False)]
         output.mkdir(parents=True, exist_ok=True)
         for version, source, directory in zip(versions, sources, directories, strict=True):
             print(f"{version}: counting calls for {load.seconds} s", file=sys.stderr)

@@ -10,7 +10,6 @@ import json
 import os
 import signal
 import sys
-import threading
 from collections import defaultdict
 from pathlib import Path
 from types import CodeType, FrameType
@@ -22,7 +21,7 @@ REPORT: Final = signal.SIGPROF
 _counts: defaultdict[tuple[str, str], int] = defaultdict(int)
 
 
-def _count(code: CodeType, _offset: int = 0) -> None:
+def _count(code: CodeType, _offset: int) -> None:
     _counts[code.co_filename, code.co_qualname] += 1
 
 
@@ -34,14 +33,10 @@ def _report(_number: int, _frame: FrameType | None) -> None:
 
 def _install() -> None:
     signal.signal(REPORT, _report)
-    if sys.version_info >= (3, 12):
-        tool, event = sys.monitoring.PROFILER_ID, sys.monitoring.events.PY_START
-        sys.monitoring.use_tool_id(tool, "call counts")
-        sys.monitoring.register_callback(tool, event, _count)
-        sys.monitoring.set_events(tool, event)
-    else:
-        threading.setprofile(lambda frame, kind, _: _count(frame.f_code) if kind == "call" else 0)
-        sys.setprofile(threading.getprofile())
+    tool, event = sys.monitoring.PROFILER_ID, sys.monitoring.events.PY_START
+    sys.monitoring.use_tool_id(tool, "call counts")
+    sys.monitoring.register_callback(tool, event, _count)
+    sys.monitoring.set_events(tool, event)
 
 
 if __name__ == "sitecustomize":

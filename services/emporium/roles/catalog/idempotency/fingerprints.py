@@ -7,8 +7,6 @@ its position. It stores the rank of the line's item among the cart's sorted item
 
 from __future__ import annotations
 
-from typing import TypeAlias
-
 from msgspec.structs import replace
 
 from emporium.core.contracts.messages.catalog_requests import BUY, ChangeItem, TakeStock
@@ -27,7 +25,7 @@ from emporium.core.ledger.sales import fingerprint
 from emporium.roles.catalog.idempotency.outcomes import Fingerprint
 from emporium.roles.catalog.items.inventory import text_hash
 
-KeyedRequest: TypeAlias = TakeStock | ChangeItem | PlaceOrder | CreateItems | EditItems
+KeyedRequest = TakeStock | ChangeItem | PlaceOrder | CreateItems | EditItems
 
 
 def fingerprint_of(request: KeyedRequest) -> Fingerprint:

@@ -7,16 +7,14 @@ snapshots, only the pages at both ends of a table change. The others are already
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from emporium.core.replication.state_machine import Section
 
 PAGE_RECORDS: Final = 512
 
-Record = TypeVar("Record")
 
-
-def pages(
+def pages[Record](
     name: str,
     deleted: int,
     records: Sequence[Record],

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Generator, Sequence
 from heapq import merge, nsmallest
 from itertools import chain, islice
 from math import inf
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from emporium.core.contracts.messages.reports import CurrentSales
 from emporium.roles.catalog.items.item import Item
@@ -21,8 +21,6 @@ BLOCK_ITEMS: Final = 2_048
 MAX_OPEN: Final = 20
 MAX_SCHEDULED: Final = 10
 MAX_PROBLEMS: Final = 10
-
-Pause = TypeVar("Pause")
 
 
 class _Summary:
@@ -56,7 +54,9 @@ class CurrentSalesIndex:
         """Note that an item was added or edited."""
         self._summaries.pop(item.place // BLOCK_ITEMS, None)
 
-    def find(self, now: int, pause: Callable[[], Pause]) -> Generator[Pause, Any, CurrentSales]:
+    def find[Pause](
+        self, now: int, pause: Callable[[], Pause]
+    ) -> Generator[Pause, Any, CurrentSales]:
         """Select a few items with uncounted units, the newest items on sale at the cluster time
         `now`, and the items whose sales start next. Yields `pause()` after each block that it
         summarizes, so that the replica can serve other requests in between."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeAlias
 
 from msgspec import Struct
 
@@ -12,7 +11,7 @@ from emporium.core.contracts.messages.shop_requests import OrderCommand
 from emporium.core.node.node import Context
 from emporium.core.replication.effects import Answer
 
-Done: TypeAlias = Callable[[Context, Answer, object], None]
+type Done = Callable[[Context, Answer, object], None]
 """Receives the result of the whole log entry, and the outcome of this order within it."""
 
 

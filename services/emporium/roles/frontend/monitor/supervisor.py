@@ -64,7 +64,7 @@ class SupervisorClient:
             if status == OK:
                 self._take(state)
                 return 0.0
-        except (NotServing, KeyError, TypeError, ValueError):
+        except NotServing, KeyError, TypeError, ValueError:
             pass  # the store keeps running if `emporium up` is killed
         return AGAIN_MS
 

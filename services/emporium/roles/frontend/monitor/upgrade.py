@@ -109,7 +109,7 @@ class Upgrade:
         except Unreachable:
             # The replica is down. It will count its orders when it applies the new level.
             return COMPLETE
-        except (TimedOut, Abandoned, Overloaded):
+        except TimedOut, Abandoned, Overloaded:
             response = None
         if not isinstance(response, CountProgress):
             raise _unfinished(f"catalog-{replica} has not counted its orders yet")

@@ -201,7 +201,7 @@ class CacheServer:
             return None
         try:
             answer, _ = await self._cluster.call_async(CACHE, cache, question, now + ASK_MS)
-        except (errors.Unreachable, errors.FeatureNotEnabled):
+        except errors.Unreachable, errors.FeatureNotEnabled:
             # The call failed without being sent. Such failures cause no delay, so there is no need
             # to avoid this cache.
             return None

@@ -73,7 +73,7 @@ class OrderReader:
             return confirmed(sale)
         try:
             return await self._reread(sale, level, deadline - self.cluster.now_ms())
-        except (errors.ServiceError, errors.FeatureNotEnabled):
+        except errors.ServiceError, errors.FeatureNotEnabled:
             return sale
 
     async def history(self, number: int) -> OrderHistory | None:

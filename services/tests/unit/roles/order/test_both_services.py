@@ -336,6 +336,6 @@ def test_the_exactly_once_test_detects_each_injected_bug(
     for seed in range(8):
         try:
             test_each_purchase_is_sold_once_despite_random_faults(seed)
-        except (AssertionError, KeyError, BadState):
+        except AssertionError, KeyError, BadState:
             return
     pytest.fail("no seed sees it")

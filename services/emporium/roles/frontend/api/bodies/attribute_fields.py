@@ -6,17 +6,15 @@ Attributes are the optional properties in `contracts/rules/attributes.py`, such 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Annotated, Any, Literal, TypeVar, cast
+from typing import Annotated, Any, Literal, cast
 
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
 from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL, Attribute, declared
 from emporium.core.contracts.rules.extended import shown_attributes
 
-S = TypeVar("S", bound=Struct)
 
-
-def with_fields(
+def with_fields[S: Struct](
     attributes: Iterable[Attribute],
     absent: Literal["default", "unset", "response"] = "default",
     **options: Any,
@@ -53,7 +51,7 @@ def _type(attribute: Attribute) -> Any:
     return value
 
 
-def filled(body: S, record: object) -> S:
+def filled[S: Struct](body: S, record: object) -> S:
     """Copy the attributes that were added in feature level 5 or later from `record` into `body`,
     and return `body`. Only attributes that responses show are copied. Most records have none."""
     if (values := shown_attributes(record)) is not None:

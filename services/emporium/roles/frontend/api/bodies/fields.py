@@ -86,7 +86,8 @@ ProcessName = Annotated[
     string("^(frontend|cache|catalog|order)-[0-9]{1,4}$", "must be a process name such as order-2"),
 ]
 ReplicaId = Annotated[int, Meta(ge=0, le=max(GROUP_SIZES) - 1)]
-Action: TypeAlias = Literal[OF_PROCESSES + OF_REPLICAS]  # type: ignore[valid-type]
+# msgspec and the OpenAPI document read the literal, which a `type` statement would wrap.
+Action: TypeAlias = Literal[OF_PROCESSES + OF_REPLICAS]  # type: ignore[valid-type]  # noqa: UP040
 
 
 class Purchase(Struct, forbid_unknown_fields=True):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import UNSET, structs
 from werkzeug.exceptions import RequestEntityTooLarge
@@ -46,7 +46,6 @@ from emporium.core.ops import errors
 from emporium.roles.frontend.api.bodies import fields
 
 Document = dict[str, Any]
-R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
 _OWN_FIELDS: Final = ("item", "title", "topic", "price", "stock", "restock")
 _EXTENDED_FIELDS: Final = tuple(each.name for each in EXTENDED_CART_ATTRIBUTES)
 CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_EXTENDED_FIELDS)
@@ -183,7 +182,7 @@ def _item_values(body: object, prefix: str) -> Document:
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}") from None
 
 
-def _within_limits(request: R) -> R:
+def _within_limits[R: (PlaceOrder, CreateItems, EditItems)](request: R) -> R:
     """Check the rules that span several lines or items."""
     if problem := shop_limits.problem(request):
         raise errors.BadRequest(problem.field, f"{problem.field} {problem.reason}")

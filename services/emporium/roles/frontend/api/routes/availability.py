@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import Annotated, Final, Literal, TypeAlias, cast
+from typing import Annotated, Final, Literal, cast
 
 from flask import Blueprint
 from msgspec import Meta, Struct
@@ -26,7 +26,7 @@ from emporium.roles.frontend.dependencies import FrontendDependencies
 ROUTE: Final = "/v1/availability"
 ITEMS: Final = Parameter[str]("items", "query", ItemIds, "Item ids, separated by commas")
 
-Reason: TypeAlias = Literal["out_of_stock", "not_on_sale", "sale_not_started", "sale_ended"]
+Reason = Literal["out_of_stock", "not_on_sale", "sale_not_started", "sale_ended"]
 
 
 class Availability(Struct):

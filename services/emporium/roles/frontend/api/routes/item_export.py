@@ -6,7 +6,7 @@ Class names and docstrings are published in the OpenAPI document.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from flask import Blueprint
 from msgspec import Struct
@@ -28,7 +28,6 @@ ROUTE: Final = "/v1/item-export"
 PAGE_ITEMS: Final = 100
 """The number of items per page. It is small, because orders wait while the catalog reads a page's
 items and every item that they name in `uses`."""
-_Entry = TypeVar("_Entry")
 
 
 class ItemExportPage(Struct):
@@ -39,7 +38,7 @@ class ItemExportPage(Struct):
     next: str | None
 
 
-def pages(entries: list[_Entry]) -> Iterator[list[_Entry]]:
+def pages[Entry](entries: list[Entry]) -> Iterator[list[Entry]]:
     """Split a list with one entry per item into pages, each for one read at the catalog."""
     return (entries[start : start + PAGE_ITEMS] for start in range(0, len(entries), PAGE_ITEMS))
 

@@ -98,7 +98,9 @@ async def repeated_items(
         views = await _read_views(dependencies, names)
     current = [views[name] for name in names if name in views]
     results: list[ItemState | ItemView] = [*row.items, *current[len(row.items) :]]
-    is_same = len(current) == len(names) and all(map(_has_values, results, write.items))
+    is_same = len(current) == len(names) and all(
+        map(_has_values, results, write.items, strict=False)
+    )
     return current if is_same else []
 
 

@@ -7,7 +7,7 @@ for `read=local`, the frontend fetches one page and filters it itself.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from emporium.core.contracts.messages.catalog_requests import Order, Sale
 from emporium.core.contracts.messages.events import OrderStatus
@@ -34,8 +34,6 @@ ITEM: Final = Parameter[str](
 )
 STATE: Final = Parameter[str]("state", "query", OrderStatus, "Return orders in this state")
 FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name)
-
-_Response = TypeVar("_Response")
 
 
 class Listed(NamedTuple):
@@ -95,7 +93,9 @@ class OrderLister:
         at = str(Cursor(page.position, page.chain))
         return Listed(page.orders, page.cursor or None, page.watermark, at, page.times)
 
-    async def _ask(self, query: SelectOrders | ListOrdersAt, kind: type[_Response]) -> _Response:
+    async def _ask[Response](
+        self, query: SelectOrders | ListOrdersAt, kind: type[Response]
+    ) -> Response:
         found = await self._orders.reader.ask_async("order", query, LEADER_FIRST)
         if isinstance(found, CursorInvalid):
             raise CursorGone(Cursor(query.position, query.chain), "start the download again")
