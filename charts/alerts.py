@@ -4,8 +4,6 @@ A healthy store is the base, and raises no alert. Each fault changes some of its
 the alerts that have to fire then; no other one may. promtool evaluates the rendered rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -9,8 +9,6 @@
 Tools are installed into the user's cache directory on first use.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

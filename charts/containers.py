@@ -1,7 +1,5 @@
 """A memory cgroup for each process of a store, like a container's, and its peak usage."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections import Counter

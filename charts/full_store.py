@@ -1,7 +1,5 @@
 """Writes a restored store whose holds and tables of keys are as full as its catalog."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Run a store at its documented maxima under the chart's memory limits, and print the peaks."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import platform

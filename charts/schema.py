@@ -8,8 +8,6 @@ Its `optional` list names the keys that may be absent, along with everything bel
 `retired` maps an object to a pattern of further keys that it accepts.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

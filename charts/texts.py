@@ -4,8 +4,6 @@ Each is set at each place, one at a time: either what Helm renders is YAML that 
 text, or Helm says in a sentence which value it refuses.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Callable, Iterator, Sequence

@@ -6,8 +6,6 @@ needs only Python's standard library, and validates the tools, the cluster and t
 builds.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shlex

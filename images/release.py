@@ -10,8 +10,6 @@ The address of the sources stands in pyproject.toml alone, under [project.urls].
 chart take it from there, and so does the README's command that installs the published chart.
 """
 
-from __future__ import annotations
-
 import argparse
 import gzip
 import hashlib

@@ -8,8 +8,6 @@ one strict schema for each kind as KIND-GROUP-VERSION.json in lower case, the fo
 Every reference is replaced by its definition, so that each file stands alone.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

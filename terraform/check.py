@@ -8,8 +8,6 @@ Each check is named with its duration. None is skipped: a missing tool is a fail
 PyPI and tools built from sources are installed once, in the user's cache folder.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """What tests of Docker builds use on a machine without Docker and without a registry."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Final

@@ -6,8 +6,6 @@ the stages that it uses. Its context has only those files, so a file that the ha
 build instead of leaving a stale image.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Container, Iterable, Mapping

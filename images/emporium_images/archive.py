@@ -1,7 +1,5 @@
 """One OCI archive for all images, which has their common layers once."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -4,8 +4,6 @@ mmdebstrap creates it from the machine's own Debian sources, without documentati
 caches. Files have the time 0 and are sorted by name, so that the same packages give the same image.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Builds with buildah. With mmdebstrap, only a build for other platforms needs a registry."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Runs Docker Bake on a clean copy of the source. The build is defined in docker-bake.hcl."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -4,8 +4,6 @@ No stable Debian release has this version. Only the interpreter, the standard li
 shared libraries are kept, in the layout of the official image's /usr/local.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -4,8 +4,6 @@ Only the number differs: the messages of the added version are those of the newe
 to test that replicas of two versions understand each other in both directions.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

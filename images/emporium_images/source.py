@@ -5,8 +5,6 @@ or would add, with the same modes under any umask, so that two clones of one com
 image.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The locked packages as wheels, so that an image is built without a network."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import sys

@@ -1,7 +1,5 @@
 """Docker's Bake understands images/docker-bake.hcl, which builds the images of a release."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

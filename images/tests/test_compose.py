@@ -4,8 +4,6 @@ Compose drives Docker where it answers, else Podman. With Podman, Compose builds
 of its counterpart in the archive of `make images`, which needs no registry.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

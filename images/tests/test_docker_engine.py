@@ -4,8 +4,6 @@ The engine and a registry are unpacked into the cache, and keep their state in a
 directory. The base image is made locally and contains the wheels, so the build needs no network.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 The builders are real, and so is each node's containerd. Scripts present these as a kind cluster.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

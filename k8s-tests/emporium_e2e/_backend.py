@@ -4,8 +4,6 @@
 that will hold the sell token, and the first token.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import time

@@ -3,8 +3,6 @@
 A node routes every packet of its pods, so one packet socket per node sees all of their traffic.
 """
 
-from __future__ import annotations
-
 import select
 import socket
 import struct

@@ -1,7 +1,5 @@
 """What `make test-job` must do without arguments."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

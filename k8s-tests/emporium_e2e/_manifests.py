@@ -1,7 +1,5 @@
 """A store that is deployed from rendered manifests."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 

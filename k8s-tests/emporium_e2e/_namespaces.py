@@ -3,8 +3,6 @@
 A network namespace is a property of a thread. Its sockets and child processes inherit it.
 """
 
-from __future__ import annotations
-
 import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

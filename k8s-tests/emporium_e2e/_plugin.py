@@ -4,8 +4,6 @@ A test's fixtures say what it needs. `shop` is the shared store, `found` is the 
 scenarios on it, and `full` marks a test of `make e2e-full`. Any other test installs its own store.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

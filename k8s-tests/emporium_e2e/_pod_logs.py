@@ -1,7 +1,5 @@
 """Saves the logs of pods while they run, because Kubernetes deletes a replaced pod's log."""
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import threading

@@ -4,8 +4,6 @@ Pods reach nothing beyond the network namespace of the control plane, so the ser
 thread enters it and does everything that concerns the server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress

@@ -1,7 +1,5 @@
 """Visitors who use a Service or an Ingress. Unlike a port-forward, these need a ready frontend."""
 
-from __future__ import annotations
-
 import threading
 import uuid
 from collections import Counter

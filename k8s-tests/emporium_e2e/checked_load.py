@@ -3,8 +3,6 @@
 `customers.checked_load` runs this source in a pod, so it may import only what the client image has.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -5,8 +5,6 @@ The job checks the store, and this module checks the job. A scenario passes when
 gap is too long. A scenario that wasn't run must be in `not_run.toml` with its reason.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import tomllib

@@ -1,7 +1,5 @@
 """kubectl and helm as subprocesses with deadlines, and HTTP of a service through a port-forward."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -6,8 +6,6 @@ nodes of kind are Docker containers, in which processes can be killed and connec
 has only the faults of the API.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -4,8 +4,6 @@ They are in a Job of their own: an upgrade that changes the number of replicas r
 job, whose pod has the addresses of all replicas.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Callable, Iterator

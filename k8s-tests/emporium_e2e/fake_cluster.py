@@ -1,7 +1,5 @@
 """A fake cluster, kubectl and helm that only record calls, for tests without a cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field

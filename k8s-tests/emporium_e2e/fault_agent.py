@@ -5,8 +5,6 @@ The recovery of a fault is recorded before it begins, so that `recover` finds it
 injection failed half-way. Leaving the `with` block ends all faults in reverse order.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The rights of a release's accounts, as the API server says them (`kubectl auth can-i --list`)."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """One run, from its settings to the page; the fixtures of `tests/` call these functions."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

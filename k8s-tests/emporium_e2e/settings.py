@@ -1,7 +1,5 @@
 """The settings of a run, from its environment. Unknown names are refused."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

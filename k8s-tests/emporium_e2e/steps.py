@@ -1,7 +1,5 @@
 """The progress on standard output: each step with its place in the run and its duration."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

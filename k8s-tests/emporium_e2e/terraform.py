@@ -1,7 +1,5 @@
 """Runs real Terraform on a root module that a test defines."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -6,8 +6,6 @@ a node without catalog-0 and order-0: they are the primaries, so their nodes are
 drained. The log of the job is followed line by line, also after a lost connection.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import io

@@ -1,7 +1,5 @@
 """Builds a substitute for kind's node image from the pieces of the local cluster."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -5,8 +5,6 @@ The command and a Docker engine share a new network namespace, which has no rout
 Everything is registered like a local cluster named `kind`, and removed in the same way.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 `make e2e-kind` runs these tests in sandbox.py.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

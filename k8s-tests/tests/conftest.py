@@ -5,8 +5,6 @@ then removed, and the other tests install their own. Within each group, files ru
 order.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sys

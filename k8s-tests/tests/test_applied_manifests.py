@@ -1,7 +1,5 @@
 """`helm template | kubectl apply`, where the chart cannot look anything up in the cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

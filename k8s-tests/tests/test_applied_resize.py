@@ -1,7 +1,5 @@
 """Both groups change their size with `helm template` and `kubectl apply`."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium_e2e._manifests import GROUP_PORTS, RenderedShop, SyncJobError

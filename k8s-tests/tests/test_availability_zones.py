@@ -1,7 +1,5 @@
 """`zoneSpread: hard` with the real scheduler, on Node objects that have no kubelet."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

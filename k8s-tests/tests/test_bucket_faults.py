@@ -1,7 +1,5 @@
 """Helm's commands with wrong keys, a wrong bucket and a bucket outage."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The clean-up command of docs/operating/kubernetes.md."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

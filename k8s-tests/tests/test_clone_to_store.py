@@ -1,7 +1,5 @@
 """`make install` turns a fresh clone of HEAD into a store, or gives advice that does."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ They run in a terminal with a network of its own, where the README's port is fre
 from there to the API server.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import subprocess

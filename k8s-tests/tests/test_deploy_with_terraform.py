@@ -3,8 +3,6 @@
 The cluster has no cloud controller, so the tests set the load balancer's address and finalizer.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

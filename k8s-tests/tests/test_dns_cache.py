@@ -1,7 +1,5 @@
 """A rolling update on a cluster that caches DNS answers for 30 s, as older kubeadm clusters do."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

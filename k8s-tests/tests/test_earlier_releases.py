@@ -1,7 +1,5 @@
 """Upgrades from the real charts and images of earlier releases, as the manual describes them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """`make test-job` passes on each design, fails on a lost order, and refuses a real shop."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium_e2e._default_job import DEFAULT_JOB_S, DEFAULT_SCENARIOS, passed_in

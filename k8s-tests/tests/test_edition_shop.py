@@ -1,7 +1,5 @@
 """The chart's `shop` edition, which starts empty and requires the tokens of its Secret."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The full set repeats the deletion scenarios in each mode.
 """
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 

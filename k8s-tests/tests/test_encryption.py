@@ -1,7 +1,5 @@
 """With TLS on, nothing secret crosses the store's ports, and a running store gets there rolling."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import ssl

@@ -1,7 +1,5 @@
 """The procedure of docs/operating/recovery.md for a log entry that crashes every replica."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

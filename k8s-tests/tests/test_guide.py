@@ -1,7 +1,5 @@
 """The Kubernetes guide leads from its first command to an order in a real sale."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """The chart installs where Pod Security `restricted` is enforced, and the store is healthy."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A store loses its namespace and every volume, and the same `helm install` restores it from S3."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import threading

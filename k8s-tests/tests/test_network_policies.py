@@ -3,8 +3,6 @@
 Each test first allows all traffic, which shows that only the policies keep the ports closed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Every scenario by its name: passed, failed, or not run for a listed reason."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium_e2e import checker

@@ -1,8 +1,6 @@
 """Commands reach the store with only its namespace. They follow the scenarios, which need a new
 store."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 docs/operating/scaling.md describes it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.client.addresses import direct_request

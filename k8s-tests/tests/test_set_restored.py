@@ -3,8 +3,6 @@
 docs/operating/restore.md describes it.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

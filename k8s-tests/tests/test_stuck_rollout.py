@@ -3,8 +3,6 @@
 docs/operating/upgrading.md describes it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.client.http_client import Recorded

@@ -1,7 +1,5 @@
 """`helm uninstall` leaves only the claims, and a new installation on them has every order."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -4,8 +4,6 @@ The sales are generated, not bought: `emporium pods place` writes them into the 
 restore.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Makes the package importable, and replaces kubectl and helm by recorders."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Customers of the tests: they buy during a block, and their report is the verdict."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The checker names every planted fault, and passes no scenario without evidence."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The choice of a cluster, the settings of a run, and its scenarios."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 

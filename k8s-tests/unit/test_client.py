@@ -1,7 +1,5 @@
 """The programs that the end-to-end tests run."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 from typing import Any

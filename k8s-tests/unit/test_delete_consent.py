@@ -1,7 +1,5 @@
 """Only a destroy command that itself has keep_data=false may delete data."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The fault agent injects each fault, refuses impossible ones, and ends all of them."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from pathlib import Path

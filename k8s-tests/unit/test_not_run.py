@@ -1,7 +1,5 @@
 """`not_run.toml` lists exactly the scenarios that a kind of cluster can't run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any

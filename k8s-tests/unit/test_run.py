@@ -1,7 +1,5 @@
 """Whole runs with the real fixtures on a fake cluster: their order, steps and last screen."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """One run at a time, and the page covers all of it."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

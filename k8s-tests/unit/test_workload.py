@@ -1,8 +1,6 @@
 """The job starts on a node without faults, is served over lost connections, and its report is
 fetched."""
 
-from __future__ import annotations
-
 import io
 import json
 import sys

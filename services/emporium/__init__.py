@@ -3,8 +3,6 @@
 `emporium.Client` is a client of a running store. See docs/selling/python-client.md.
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """`python -m emporium`: the `emporium` command."""
 
-from __future__ import annotations
-
 import gc
 import importlib
 import signal

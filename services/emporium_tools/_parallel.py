@@ -1,7 +1,5 @@
 """A thread pool whose programs end with it. Signals reach only the main thread."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

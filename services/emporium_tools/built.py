@@ -1,7 +1,5 @@
 """Runs `install` in a subprocess, so that the caller can limit its time and hide its progress."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Final

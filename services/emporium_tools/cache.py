@@ -1,7 +1,5 @@
 """The user's cache folder: results of long steps, by a hash of their inputs."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

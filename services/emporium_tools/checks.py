@@ -1,7 +1,5 @@
 """A list of checks that run one after the other, each named with its duration."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

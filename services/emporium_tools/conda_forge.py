@@ -4,8 +4,6 @@ Only the binaries are kept. Redis uses the system's OpenSSL 3, and the others ar
 programs that need nothing else from their conda environment.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import platform

@@ -7,8 +7,6 @@ The environment is updated in place, because a store may be running from it. A s
 packages of its lock file. It is written last, so that make repeats an interrupted installation.
 """
 
-from __future__ import annotations
-
 import fcntl
 import re
 import shutil

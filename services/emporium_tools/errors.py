@@ -1,7 +1,5 @@
 """Errors with a remedy for the user."""
 
-from __future__ import annotations
-
 
 class ToolError(Exception):
     """An error that is printed in plain words, without a traceback."""

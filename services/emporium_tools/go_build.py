@@ -5,8 +5,6 @@ checksums. The program is kept as `NAME-HASH/NAME`, with a hash of all inputs: a
 or flag leads to a new build, and a cached program is used without Go.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import platform

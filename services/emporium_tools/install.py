@@ -1,7 +1,5 @@
 """Chooses the source of each external tool: conda-forge if possible, otherwise a Go build."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Runs programs with a deadline; none outlives the call that started it."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The entries of docs/reference/python.md, from the client's signatures and docstrings."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

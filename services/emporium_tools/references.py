@@ -9,8 +9,6 @@ The opening comment selects the block's entries by name or glob pattern. Each en
 first block that selects it, and an entry that no block selects is an error.
 """
 
-from __future__ import annotations
-
 import argparse
 import fnmatch
 import re

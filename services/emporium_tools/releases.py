@@ -1,7 +1,5 @@
 """Extracts earlier releases from git history, for compatibility tests."""
 
-from __future__ import annotations
-
 import subprocess
 import tempfile
 from pathlib import Path

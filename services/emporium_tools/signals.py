@@ -4,8 +4,6 @@ CI systems send SIGTERM more than once, and people press Ctrl-C again. Only SIGK
 recovery.
 """
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import threading

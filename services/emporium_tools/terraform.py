@@ -4,8 +4,6 @@ With micromamba, pinned versions come from conda-forge and later runs need no ne
 tests use the Terraform on PATH, and `terraform init` downloads providers from the registry.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import os

@@ -1,7 +1,5 @@
 """What all tests share: a clean environment, marks by directory, and `run` for commands."""
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

@@ -1,8 +1,6 @@
 """Tools that the checks need and `make` doesn't install; each is made once, in the user's cache
 folder."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

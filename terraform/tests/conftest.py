@@ -1,7 +1,5 @@
 """A copy of the checkout, and the AWS mock."""
 
-from __future__ import annotations
-
 import json
 import os
 import select

@@ -6,8 +6,6 @@ attaches to it through TF_REATTACH_PROVIDERS. It holds one configuration at a ti
 tests each need their own.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The rules of the configuration's files; `terraform test` checks what the configuration does."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The examples are planned, on the stand-in: as modules of one configuration, so in one plan."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from conftest import Checkout

@@ -3,8 +3,6 @@
 Otherwise the store's pods would wait, and take the place of any pod of another store that restarts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Plans, runs and tests the Helm upgrade."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Recognizes local clusters, and loads an image archive into their nodes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

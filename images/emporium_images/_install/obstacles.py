@@ -1,7 +1,5 @@
 """Explains a stalled rollout with the cluster's own messages, and adds advice."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Only a certain failure stops the installation. `obstacles.py` reports the others when they occur.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The pods of a release: whether a rollout is safe, and its progress."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Asks the nodes' containerd for their images. A node's status lags, and lists only 50 images."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ the release, so no pod is replaced, and no later upgrade starts the Job again. T
 permissions, so deleting it removes everything.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

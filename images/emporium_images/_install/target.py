@@ -1,7 +1,5 @@
 """The destination of an installation: a release in a namespace of a kubeconfig context."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Reads the cluster's API as its users do: through 127.0.0.1, with a client certificate."""
 
-from __future__ import annotations
-
 import functools
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Writes container images as OCI archives: one layer, no base image, reproducible bytes."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

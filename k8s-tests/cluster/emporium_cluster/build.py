@@ -1,7 +1,5 @@
 """The binaries that a cluster needs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from emporium_tools import conda_forge, go_build

@@ -4,8 +4,6 @@ They are created with each cluster, are valid for a year, and are deleted with i
 curve P-256, which is fast.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Sequence

@@ -10,8 +10,6 @@ controllers for its children.
     emporium/node-N/pods/kubepods    created by kubelet: QUALITY/podUID/CONTAINER
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

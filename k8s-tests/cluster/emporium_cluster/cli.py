@@ -1,7 +1,5 @@
 """The command line: a verb and its arguments."""
 
-from __future__ import annotations
-
 import argparse
 import signal
 import sys

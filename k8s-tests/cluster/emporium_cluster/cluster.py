@@ -1,7 +1,5 @@
 """A cluster as a whole: start, removal, status, images."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

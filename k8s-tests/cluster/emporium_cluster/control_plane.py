@@ -1,7 +1,5 @@
 """The control plane: processes in the fabric, each in its own cgroup."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

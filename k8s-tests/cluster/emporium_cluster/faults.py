@@ -1,7 +1,5 @@
 """Faults of nodes, pods and the API server, and their ends."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

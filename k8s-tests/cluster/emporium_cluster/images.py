@@ -1,7 +1,5 @@
 """The cluster's own images, and the import of images into the nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -4,8 +4,6 @@ Its addresses are in 198.18.0.0/15, the range reserved for benchmarks; they exis
 cluster's own network namespaces.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import dataclass

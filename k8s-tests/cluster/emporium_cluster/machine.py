@@ -1,7 +1,5 @@
 """The requirements of the machine, all checked before any change."""
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

@@ -1,7 +1,5 @@
 """The fabric and the nodes' cables, all in the cluster's own network namespaces."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

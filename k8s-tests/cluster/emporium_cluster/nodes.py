@@ -1,7 +1,5 @@
 """One node: its folder, settings and processes."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,8 +1,6 @@
 """Finds and removes everything that belongs to a cluster, by questions to the kernel and the
 disk."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import time

@@ -1,7 +1,5 @@
 """Runs programs with a deadline, starts daemons, and waits for conditions."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Makes the tool importable, and provides clusters that don't affect a real one."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 They need root and all built programs (make cluster-build), and take about two minutes.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -4,8 +4,6 @@ Each case starts a cluster of one node with its own name, and ends the command a
 They need root and all built programs (make cluster-build).
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

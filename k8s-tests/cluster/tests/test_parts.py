@@ -1,7 +1,5 @@
 """The parts that need neither root nor a cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

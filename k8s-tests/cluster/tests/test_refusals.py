@@ -1,7 +1,5 @@
 """Unmet requirements are refused with a remedy, before any change."""
 
-from __future__ import annotations
-
 import os
 import shutil
 

@@ -1,7 +1,5 @@
 """External tools are pinned, cached, and taken from conda-forge where that is possible."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Argo CD's repository server and application controller, and the manual's Application."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

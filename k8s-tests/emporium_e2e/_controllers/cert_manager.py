@@ -1,7 +1,5 @@
 """cert-manager's controllers for one namespace, without its webhook and ClusterIssuers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final

@@ -1,7 +1,5 @@
 """Runs controllers beside the local cluster's control plane."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

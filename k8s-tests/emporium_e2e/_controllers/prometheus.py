@@ -1,7 +1,5 @@
 """Prometheus, with the chart's rules and a scrape job derived from its ServiceMonitor."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

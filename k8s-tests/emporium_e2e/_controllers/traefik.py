@@ -1,7 +1,5 @@
 """Traefik as the Ingress controller of one namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final

@@ -1,7 +1,5 @@
 """The manual's Application under a real Argo CD, which syncs only when it sees a difference."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

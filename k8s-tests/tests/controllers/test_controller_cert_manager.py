@@ -1,7 +1,5 @@
 """The steps of docs/operating/tls.md, with real cert-manager and Traefik."""
 
-from __future__ import annotations
-
 import base64
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Writes the audit lines of commands, and reads audit lines from files and from pods."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

@@ -10,8 +10,6 @@ minutes, because the store may have just been installed, or may briefly lack a m
 backup was made, it deletes nothing, prints the reason as its last line, and exits with status 1.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import http.client

@@ -1,7 +1,5 @@
 """Defines the `--ca-file` option of the programs that connect to a store's URL."""
 
-from __future__ import annotations
-
 import argparse
 import os
 from pathlib import Path

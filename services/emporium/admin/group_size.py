@@ -6,8 +6,6 @@ startup. After a removal, replicas with higher ids than all voters are stopped. 
 selling throughout.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable
 

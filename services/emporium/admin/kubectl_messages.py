@@ -4,8 +4,6 @@ A kubeconfig's credential plugin shares that stream, and any call of kubectl may
 writes its login prompt there, or explains over several lines why it has failed.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from typing import Final

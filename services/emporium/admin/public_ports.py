@@ -1,7 +1,5 @@
 """Sends the requests of archivers and jobs to a process's public port, over HTTP or HTTPS."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

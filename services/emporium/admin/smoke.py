@@ -7,8 +7,6 @@ date and verified. Settings come from the environment.
 The exit status is 0 if the store is healthy. Otherwise it is 1, and the problems are printed.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -3,8 +3,6 @@
 The `store` arguments serve only to name the file or Secret in error messages.
 """
 
-from __future__ import annotations
-
 from emporium.core.ops.config import named_tokens
 from emporium.core.ops.config.named_tokens import MAX_BYTES, Holder, digests_in
 from emporium.local.errors import LocalError

@@ -3,8 +3,6 @@
 Concurrent changes never undo each other. Methods raise LocalError.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import fcntl

@@ -1,7 +1,5 @@
 """Finalizes an upgrade through a frontend, for `emporium upgrade` and the chart's hook."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

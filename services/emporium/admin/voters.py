@@ -9,8 +9,6 @@ Each change is sent to the leader, and retried until the leader confirms the new
 are safe, even after a failover, because the request is idempotent.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

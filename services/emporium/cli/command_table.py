@@ -1,7 +1,5 @@
 """The table of commands: their groups in `emporium --help`, and the modules that define them."""
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import textwrap

@@ -4,8 +4,6 @@ Exit codes: 0 for success; 1 if the command or a check failed; 2 if the command 
 lacks a confirmation; 130 after an interrupt.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """`emporium.AsyncClient`. It can be imported without the optional `async` dependencies."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Self
 

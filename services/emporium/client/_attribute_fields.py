@@ -1,7 +1,5 @@
 """Adds the optional item and order attributes to the SDK's classes and calls, as JSON values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field
 from datetime import datetime

@@ -1,7 +1,5 @@
 """How long a client pauses before a retry."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import random

@@ -1,7 +1,5 @@
 """The base class of `Client` and `AsyncClient`, with their shared constructor."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

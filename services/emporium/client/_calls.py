@@ -4,8 +4,6 @@ The coroutines here await only their `Transport`. The transport of `AsyncClient`
 transport of `Client` blocks instead, so they run to their end without an event loop.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import math

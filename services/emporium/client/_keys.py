@@ -1,7 +1,5 @@
 """Converts and checks the idempotency keys that callers pass."""
 
-from __future__ import annotations
-
 from emporium.client._paths import text_of
 from emporium.client.outcomes import MALFORMED, Refused
 from emporium.core.contracts.rules.text import KEY_FORM, KEY_RULE

@@ -1,7 +1,5 @@
 """The methods of both clients, and the decorators that make them blocking or awaitable."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper

@@ -6,8 +6,6 @@ those characters are replaced with U+FFFD. The intended route then rejects the i
 gets its usual result for an invalid id. `pathTo` in the web UI's api.js has the same rule.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """Loads the records that an earlier release has pickled, for example into a cache."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import MISSING, fields
 from pickle import UnpicklingError

@@ -5,8 +5,6 @@ a full timeout. A random choice spreads separate processes over the frontends, a
 one process share a list of unresponsive frontends.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Sequence

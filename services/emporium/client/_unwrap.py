@@ -1,7 +1,5 @@
 """The `unwrap` method of the outcomes that represent an order: `Order` and `Recorded`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Self
 
 from emporium.client._types import OrderState

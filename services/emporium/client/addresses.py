@@ -1,7 +1,5 @@
 """Addresses of a store, and whether the environment's proxy and .netrc apply to them."""
 
-from __future__ import annotations
-
 import argparse
 import ipaddress
 import os

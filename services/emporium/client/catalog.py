@@ -1,7 +1,5 @@
 """Items as the client sends and returns them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

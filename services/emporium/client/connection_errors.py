@@ -1,7 +1,5 @@
 """Classifies and describes the errors of requests that got no response."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 import requests

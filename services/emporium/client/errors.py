@@ -8,8 +8,6 @@ StoreError
 └── CursorInvalidError  a restore has invalidated the feed cursor
 """
 
-from __future__ import annotations
-
 
 class StoreError(Exception):
     """The base class of the client's errors. It is raised directly if a read is rejected, or if the

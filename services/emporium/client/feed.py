@@ -1,7 +1,5 @@
 """The events of `GET /v1/events`, and an iterator over them."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping

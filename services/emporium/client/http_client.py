@@ -4,8 +4,6 @@ It uses one frontend, and fails over to the next if that frontend does not respo
 All attempts of a purchase use the same idempotency key, so a retry never buys twice.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Self
 

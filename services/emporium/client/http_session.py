@@ -1,7 +1,5 @@
 """Sessions of `requests` that use the client's connections."""
 
-from __future__ import annotations
-
 import requests
 
 from emporium.client._transports.connections import Adapter

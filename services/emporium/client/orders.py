@@ -1,7 +1,5 @@
 """Orders and their lines as the client sends and returns them, and the names of operations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

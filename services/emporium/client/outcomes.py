@@ -3,8 +3,6 @@
 Each `of_` function returns None if the response does not tell the outcome, so the client retries.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass, field

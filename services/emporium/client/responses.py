@@ -4,8 +4,6 @@ A status code proves nothing: a gateway that has lost its route also responds 40
 has delivered the purchase. The rule is in docs/selling/retries.md, "Settling an idempotency key".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ order number. The course designs (`up --like`) use different names for the same 
 `read_answer` accepts all of them, so a caller only needs to know the edition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus

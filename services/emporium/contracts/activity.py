@@ -10,8 +10,6 @@ state machine. Besides the classes below, these messages are logged as facts:
 | `LookupCache`, `SearchCache`, `PutCache` | the cache served the request |
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from emporium.core.contracts.rules.attributes import ItemAttributes

@@ -1,7 +1,5 @@
 """The name and columns of an edition's CSV file."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterable
 from dataclasses import dataclass

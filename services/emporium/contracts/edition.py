@@ -5,8 +5,6 @@ An edition is a package with a function `edition(design)`, which returns an `Edi
 no role imports an edition. Its class is a subclass of `Edition` and overrides what differs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING, Any, Final, Protocol

@@ -5,8 +5,6 @@ An edition can also be a package anywhere on Python's path:
 `PYTHONPATH=shops EMPORIUM_EDITION=garden` selects `shops/garden`.
 """
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 from importlib.util import find_spec

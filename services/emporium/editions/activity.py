@@ -1,7 +1,5 @@
 """Formats activity log lines as the bookstores of the course designs 000 and 001 do."""
 
-from __future__ import annotations
-
 from emporium.contracts.activity import (
     CacheRead,
     CopyInvalidated,

@@ -4,8 +4,6 @@ A name and its number select the same preset, with two exceptions: `bookstore` h
 its design's tests assume, and `raft-toy-store` has its design's Raft order service.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 NUMBERS: Final = {

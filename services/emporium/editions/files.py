@@ -6,8 +6,6 @@ a field, are ignored. A `FileError` names the file, the line and the field that 
 The reader of item files is imported on demand: it is large, and only a catalog replica uses it.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterable, Iterator

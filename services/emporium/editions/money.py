@@ -1,7 +1,5 @@
 """Converts between integer cents and the decimal strings in files and responses."""
 
-from __future__ import annotations
-
 import re
 
 from emporium.core.contracts.rules.prices import format_price

@@ -3,8 +3,6 @@
 This is the only module that connects roles to editions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace

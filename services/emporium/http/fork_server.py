@@ -9,8 +9,6 @@ channel the fork sends its pid and waits for the launcher's go-ahead, and this p
 the fork's exit code. Nothing here may start a thread, because threads do not survive a fork.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import gc

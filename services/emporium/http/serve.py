@@ -7,8 +7,6 @@ notices (PROTOCOL 5.3). The application is built after the fork, because its thr
 must belong to the worker.
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import os

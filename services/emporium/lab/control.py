@@ -13,8 +13,6 @@ checked.
 | `POST /scenarios` `{"number", "reading_ms"}` | plays a lesson step by step |
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 import socketserver

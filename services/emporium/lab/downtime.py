@@ -3,8 +3,6 @@
 Results have the unit of the timestamps that were passed in.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Errors that the CLI reports to the user, with a hint on how to fix them."""
 
-from __future__ import annotations
-
 
 class LocalError(Exception):
     """An error with a one-sentence message and an optional `hint`. The CLI prints both, and exits

@@ -5,8 +5,6 @@ CLI command. The supervisor (`emporium up`) forwards the lines to the frontends 
 event history.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections import deque

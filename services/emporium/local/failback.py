@@ -5,8 +5,6 @@ moment later takes over only after it has been healthy for 2 s. A client that be
 see another leader than the mode promises, and a leader change without a fault.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Container
 

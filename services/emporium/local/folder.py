@@ -25,8 +25,6 @@ The default for `--data` is `emporium` in `$XDG_STATE_HOME`, or in `~/.local/sta
 That location belongs to the user and survives a reboot, on both Linux and macOS.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import json

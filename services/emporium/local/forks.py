@@ -11,8 +11,6 @@ depend on the iteration order of a set shows only after a restart, or in the sim
 /proc/PID/environ shows the server's environment, without the fork's settings.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import json

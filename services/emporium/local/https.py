@@ -3,8 +3,6 @@
 The plain HTTP ports stay open on loopback, because the CLI uses them.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ interrupted, such as starting a process and recording it in the run file, or kil
 They run in `shielded`, which defers the exception until they finish.
 """
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Iterator

@@ -7,8 +7,6 @@ by `start` is not a child of `up`, so a process is identified by pid **and** sta
 `processes`), never by being a child.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

@@ -11,8 +11,6 @@ instead. A group of two has no majority after a crash, so the plan adds a third 
 with a note.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass

@@ -4,8 +4,6 @@ A replica cannot tell a deleted directory from a first start, so the store's dir
 the catalog group has formed. The order group needs no guard: it is rebuilt from the ledger.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from emporium.core.ops.files import JOURNAL, REJOIN, RESTORE

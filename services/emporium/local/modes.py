@@ -4,8 +4,6 @@
 separately. A group keeps the mode with which it was formed (PROTOCOL 1.12).
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Lets root control another user's store without leaving files that this user cannot open."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import sys

@@ -1,7 +1,5 @@
 """Detects whether a data directory is the original or a copy, even after a rename or a reboot."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from dataclasses import dataclass

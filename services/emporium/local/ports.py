@@ -1,7 +1,5 @@
 """Checks whether local ports are free, finds their owners, and allocates blocks of free ports."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import errno

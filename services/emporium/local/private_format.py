@@ -5,8 +5,6 @@ its own. This also protects backups and archives, because an older release's `re
 saved settings into settings.json, including `format`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

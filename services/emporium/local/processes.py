@@ -11,8 +11,6 @@ and the start time saved in the store's `run.json` must identify a process to la
 including those of later releases.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

@@ -11,8 +11,6 @@ copy makes progress. When `up` starts an existing store ("reopening"), it also t
 of replicas that have a disk fault or do not become ready.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time

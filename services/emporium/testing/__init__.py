@@ -1,7 +1,5 @@
 """A real temporary shop for a backend's tests. See docs/selling/testing.md."""
 
-from __future__ import annotations
-
 import importlib
 from typing import TYPE_CHECKING, Any
 

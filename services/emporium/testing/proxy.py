@@ -1,7 +1,5 @@
 """A TCP proxy that can close a connection instead of relaying the response to a write."""
 
-from __future__ import annotations
-
 import selectors
 import socket
 import socketserver

@@ -6,8 +6,6 @@ from there. Only this program reads the file, so no route, setting or file can a
 production store.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Starts and stops a temporary shop. Run as a program, it removes the shop in a given directory."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

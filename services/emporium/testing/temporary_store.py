@@ -1,7 +1,5 @@
 """`emporium.testing.TemporaryStore`."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager

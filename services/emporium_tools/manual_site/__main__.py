@@ -5,8 +5,6 @@ program follows the links from the index, and copies what they reach to a tempor
 A source file or a directory becomes a page there.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A Python-Markdown extension that renders headings and tables as GitHub does."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Compares the throughput of the editions' purchase routes with `/v1/orders` on the same store."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterator

@@ -7,8 +7,6 @@ must run on this machine's kernel, as kind on Linux does, because the counters a
 Scenario 31 (`make test-job NAMES=31`) measures the write downtime after deleting all pods.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import statistics

@@ -1,8 +1,6 @@
 """Pages in Chromium, and what tests wait for on them. Playwright has types only where it is
 installed, so its objects are `Any` here."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import shutil

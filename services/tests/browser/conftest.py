@@ -1,7 +1,5 @@
 """One Chromium for all tests of the page."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Iterator
 

@@ -1,8 +1,6 @@
 """Makes the pictures of the page in README and docs from the page over a real store:
 `make page-pictures`."""
 
-from __future__ import annotations
-
 import importlib
 import io
 import tempfile

@@ -1,7 +1,5 @@
 """A real store with its processes, for the page."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

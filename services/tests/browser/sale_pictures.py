@@ -1,7 +1,5 @@
 """Makes the pictures of the staff's pages, during a simulated sale of the guide's conference."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import math

@@ -1,7 +1,5 @@
 """What a visitor does in the shop and the cart."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.browser.running_store import RunningStore

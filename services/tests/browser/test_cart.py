@@ -1,7 +1,5 @@
 """Carts, holds and rejections in the web UI of a real store. Each test has its own items."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The page's connection over fake frontends: they die, come back, refuse, and answer late."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.browser.browsing import (

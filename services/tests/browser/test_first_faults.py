@@ -4,8 +4,6 @@ The fifth viewer of a frontend, who got no stream, had two causes. The page's is
 the server's (`MOST_VIEWERS = 4`) `test_forty_viewers_of_one_frontend` fails.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The web UI of a real store at an IPv6 address."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A link writes nothing, although a page on another port has set the cookie that goes with it."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """What the web UI tells a customer about a purchase is true, and is shown at the item."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """The page over one small store of real processes: its views, kills, many viewers."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 from typing import Any

@@ -1,7 +1,5 @@
 """The web UI's texts fit, its prices look like prices, and it asks before it simulates orders."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """The web UI of a private store."""
 
-from __future__ import annotations
-
 import contextlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The web UI and the API of a real store behind a real nginx."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Purchases of the page over a fake frontend: never twice without the visitor's word."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

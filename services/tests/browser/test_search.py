@@ -1,7 +1,5 @@
 """The shop lists and searches a catalog in bounded pages."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """The Cluster page of the `shop` edition: private orders and no fault controls."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path

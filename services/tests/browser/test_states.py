@@ -1,7 +1,5 @@
 """The page over a fake frontend: states that are hard to make with a real store."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The chart's backup job, with journals from a folder in place of pods."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The rendered chart: pods accept their settings and reach the ports that they need."""
 
-from __future__ import annotations
-
 import re
 from itertools import product
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`pods pull` and `pods place` with a fake kubectl: each volume is a folder."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -5,8 +5,6 @@ schemathesis at the frontend.
 No input may give a 5xx, leave a request without an answer, or a traceback in a log.
 """
 
-from __future__ import annotations
-
 import argparse
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Nodes of one role that form a group in memory, to be fed with what no honest peer sends."""
 
-from __future__ import annotations
-
 from emporium.core.leases.manager import LeaseManager
 from emporium.core.node.node import Node
 from emporium.core.replication import effects as fx

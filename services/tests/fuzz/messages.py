@@ -1,7 +1,5 @@
 """Messages that no honest peer sends: records of every kind with odd values in their fields."""
 
-from __future__ import annotations
-
 import json
 import types
 import typing

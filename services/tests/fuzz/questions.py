@@ -1,7 +1,5 @@
 """Seeded requests: routes of every role, each part good, odd or broken."""
 
-from __future__ import annotations
-
 import json
 import random
 

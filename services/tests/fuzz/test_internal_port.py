@@ -8,8 +8,6 @@ can't be read, end the replica that would have to go on from them, by rule. Afte
 errors are no failures here.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

@@ -1,8 +1,6 @@
 """Questions that nobody would ask, at the application of every role: never a 5xx, always JSON, and
 a refusal is definite. A fixed budget; `make fuzz` asks real processes."""
 
-from __future__ import annotations
-
 import random
 import re
 

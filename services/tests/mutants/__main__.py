@@ -1,7 +1,5 @@
 """`python -m tests.mutants PACKAGE [--sample N|all] [--seed S]`, run in services/."""
 
-from __future__ import annotations
-
 import sys
 
 from tests.mutants.command import main

@@ -1,8 +1,6 @@
 """The faults that no test has to see, from `accepted.txt`: a line with the fault's key, and below
 it, indented, the reason. A key whose fault is gone is stale: its lines go, too."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 FILE = Path(__file__).with_name("accepted.txt")

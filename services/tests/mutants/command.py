@@ -6,8 +6,6 @@ have seen faults of the same function before others. A fault with which a witnes
 its CPU time is seen, too: it never ends.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import gc

@@ -4,8 +4,6 @@ Measures are kept in `output/` until the files that a witness runs, the tests' h
 file change.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

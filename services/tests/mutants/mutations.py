@@ -6,8 +6,6 @@ what is raised with an error, defaults of arguments, numbers at a module's head 
 and names assigned (without them nothing runs at all).
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections import Counter

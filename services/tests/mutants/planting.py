@@ -1,8 +1,6 @@
 """A fault into code that is already loaded: the function gets another code object in place, so
 that everybody who holds the function, or a bound method of it, runs the fault."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 from collections.abc import Iterator

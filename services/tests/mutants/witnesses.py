@@ -4,8 +4,6 @@ A seed's verdict is that of `run_seed`; every directed schedule is played too, a
 seed plays it without the bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """The chart's schema is made from its values; values that say too little are refused by name."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import re

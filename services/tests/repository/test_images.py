@@ -1,8 +1,6 @@
 """The images hold what a role imports, and no part of the package that it doesn't need; the
 Dockerfile gives the same image for the same commit, and another for another."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

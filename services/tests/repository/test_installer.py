@@ -1,7 +1,5 @@
 """`make install`, with fake tools on PATH and a fake image build."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shlex

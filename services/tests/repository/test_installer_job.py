@@ -1,7 +1,5 @@
 """`make test-job`, with fake tools on PATH."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The versions that `make test-lowest` installs are the lowest that the package declares."""
 
-from __future__ import annotations
-
 import re
 import sys
 import tomllib

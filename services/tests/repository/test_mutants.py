@@ -1,7 +1,5 @@
 """The mutation tool: the faults that it finds, plants and accepts."""
 
-from __future__ import annotations
-
 import signal
 import threading
 import time

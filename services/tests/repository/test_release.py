@@ -1,7 +1,5 @@
 """The chart of a release: it is installed without a checkout."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Manual clocks that drift: what one machine shows when the virtual time is `true_ms`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 WALL_START_MS = 1_700_000_000_000

@@ -1,7 +1,5 @@
 """Runs many seeds, shows progress, and sums up what happened in them."""
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import sys

@@ -1,8 +1,6 @@
 """Model frontends: writes are tried as the real frontend tries them (`Tries` is its code); reads go
 through a holder, or to the catalog's replicas in turn, with fills."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 

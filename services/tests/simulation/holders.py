@@ -1,7 +1,5 @@
 """Processes that keep copies, around the real holder's rule: caches, and frontends that hold."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from emporium.core.contracts.health.leaders import NO_REPLICA

@@ -5,8 +5,6 @@ healthy, and so are the links among them. Everything else keeps the faults that 
 more.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from tests.simulation.replica import Replica

@@ -1,8 +1,6 @@
 """The liveness phase: while faults stay in place around a healthy core, the core's frontend must
 sell steadily, and elections must end. Durations are in failure timeouts."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.order_requests import OrderRecorded, Purchase
 from tests.simulation.lasting_faults import LastingFaults
 from tests.simulation.world import SimulationFailure

@@ -7,8 +7,6 @@ them leaders that have just replaced a voter. Pauses, cuts, slow disks and clock
 they may cost time, but break no promise.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any

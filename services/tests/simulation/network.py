@@ -5,8 +5,6 @@ overtake each other. A cut direction swallows everything without a word. Nothing
 a message that is on its way when its receiver dies: it may reach the next process at that address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 from typing import Any

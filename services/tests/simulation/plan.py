@@ -1,7 +1,5 @@
 """What a seed means: sizes, timings and how much of every fault."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Prices as clients saw them: a newer one is never followed by an older one (promise 5)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ which a crash may come: after `send_early`, before or after the transaction is o
 anything else leaves.
 """
 
-from __future__ import annotations
-
 import math
 from functools import partial
 from itertools import count

@@ -6,8 +6,6 @@ therefore cut off from the others until it has halted, and its disk is erased if
 ends first.
 """
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 POLL_MS = 1.0

@@ -1,7 +1,5 @@
 """One seed, from its start to its verdict."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The final check at feature level 3: every response against the feed, as a client reads it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

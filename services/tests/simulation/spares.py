@@ -1,7 +1,5 @@
 """How many voters of a group the faults may take away (see `nemesis`)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from tests.simulation.replica import Replica

@@ -1,7 +1,5 @@
 """Every planted bug is caught by the general checks, and its seed is clean without it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.simulation.plants.cart_plants import CART_PLANTS, concerns_orders

@@ -1,7 +1,5 @@
 """The promises hold under faults, in many seeds; the same seed gives the same trace."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The work that a core skips would have had no effect."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 

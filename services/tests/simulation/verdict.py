@@ -1,7 +1,5 @@
 """What is checked at the end: the store works again, and the books and the history are right."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -17,8 +17,6 @@
   voted for two candidates in one epoch.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -13,8 +13,6 @@ The trace has one line per event, `TIME WHO VERB DETAIL`, time in virtual ms sin
     call, done       a client's operation begins, ends
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from collections import Counter

@@ -3,8 +3,6 @@
 `example` and `render` run Helm, so only the tests in tests/chart may call them.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Holds every answer of the frontend against its OpenAPI document, whichever test asked for it."""
 
-from __future__ import annotations
-
 import copy
 import json
 from functools import cache

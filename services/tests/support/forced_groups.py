@@ -1,7 +1,5 @@
 """Runs `group force-new`, and forms the groups that it has prepared without any process."""
 
-from __future__ import annotations
-
 from emporium.cli import main as cli
 from emporium.cli.commands.maintenance.group import ACCEPT
 from emporium.local.folder import StoreFolder

@@ -1,7 +1,5 @@
 """Requests whose bodies' ends are said in many ways, plain and odd ones, for the fuzz tests."""
 
-from __future__ import annotations
-
 import itertools
 import random
 

@@ -1,7 +1,5 @@
 """The backup of a store with many sales, made without any process."""
 
-from __future__ import annotations
-
 import json
 
 from emporium.admin.backup.store_backup import StoreBackup

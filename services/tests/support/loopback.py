@@ -1,8 +1,6 @@
 """Two ends of the internal port on loopback, for the tests of streams, connection manager and
 transport."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ The checks that an API server makes of a pod in a namespace that enforces the st
 "baseline" and of "restricted", for Linux pods, as of Kubernetes 1.34.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Which series the expressions of dashboard and alerts ask for."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

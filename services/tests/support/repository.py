@@ -1,7 +1,5 @@
 """The repository as its own tests see it: files, Python modules, imports, calls and links."""
 
-from __future__ import annotations
-
 import ast
 import os
 import re

@@ -1,7 +1,5 @@
 """The data folder of a store with real journals, made without any process."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sqlite3

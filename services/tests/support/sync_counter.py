@@ -5,8 +5,6 @@ default for a while: it opens as before, and `xSync` of what it opened counts fi
 counted is the call that leads to fsync, of the very connection that the journal uses.
 """
 
-from __future__ import annotations
-
 import _sqlite3
 import ctypes
 from collections import Counter

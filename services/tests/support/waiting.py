@@ -1,7 +1,5 @@
 """Waiting in tests: for a fact and up to a deadline, never for a time."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Starts the stand-in; see the package."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

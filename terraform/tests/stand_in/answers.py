@@ -1,7 +1,5 @@
 """The format of EKS's answers: JSON, the error's name in a header, times in seconds since 1970."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Directs each request: this package answers what moto's EKS lacks, moto the rest."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Callable, Iterable

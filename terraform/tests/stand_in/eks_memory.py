@@ -1,7 +1,5 @@
 """Corrects moto's answers about clusters and node groups: settings that it forgets or invents."""
 
-from __future__ import annotations
-
 import base64
 import json
 import threading

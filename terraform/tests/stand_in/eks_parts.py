@@ -3,8 +3,6 @@
 Each is kept by (cluster, its own name), and is ACTIVE at once.
 """
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Callable, Sequence

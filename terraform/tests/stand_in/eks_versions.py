@@ -1,7 +1,5 @@
 """Kubernetes versions and updates, following the EKS API reference."""
 
-from __future__ import annotations
-
 import uuid
 from typing import Any, Final
 

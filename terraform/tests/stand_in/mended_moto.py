@@ -1,7 +1,5 @@
 """Changes to moto itself, where its answer can't be corrected from outside."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

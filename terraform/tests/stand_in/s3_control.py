@@ -1,7 +1,5 @@
 """S3 Control's ListTagsForResource, through which AWS provider 6 reads a bucket's tags."""
 
-from __future__ import annotations
-
 from xml.sax.saxutils import escape
 
 from moto.s3.models import s3_backends

@@ -4,8 +4,6 @@ That program hands its arguments, environment and files to this process, which f
 them. A start takes a quarter of the CPU time, and `aws-down` needs many.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import io

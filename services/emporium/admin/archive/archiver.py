@@ -8,8 +8,6 @@ Every archive object begins with a header that describes its last row. The newes
 history is its *tip*. A *marker* is a small object that records the tip (see `markers`).
 """
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 import time

@@ -8,8 +8,6 @@ rewrites every unreadable object from the store's ledger. The same loop takes a 
 treating it as a `Run` whose objects are all missing.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass

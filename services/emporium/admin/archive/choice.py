@@ -1,7 +1,5 @@
 """Chooses the history to restore, and refuses to guess where a guess could lose orders."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from emporium.admin.archive.layout import Header, History, Report

@@ -1,8 +1,6 @@
 """Describes the changes that an archive has and a store lacks: how many, when, and to which items.
 From that, an operator can tell real orders from those of a rehearsal."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -10,8 +10,6 @@ on one sequence without an election. A run's `latest.jsonl.gz` holds a copy of a
 may lag, but never names rows that were not stored.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import re

@@ -1,7 +1,5 @@
 """Archives the store of `emporium up`, and compares a stopped store with its archive."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 from collections.abc import Iterator

@@ -7,8 +7,6 @@ has its own prefix. To find the hour at which to start listing, a reader takes t
 recent header in the object `ledger/latest.jsonl.gz`.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections import deque
 from typing import Final, NamedTuple

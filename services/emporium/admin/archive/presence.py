@@ -1,7 +1,5 @@
 """Distinguishes a store's first start from a loss of its data, for `--if-exists`."""
 
-from __future__ import annotations
-
 import shlex
 from time import sleep
 from typing import Final

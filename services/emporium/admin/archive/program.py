@@ -1,7 +1,5 @@
 """Runs an archiver: in the background of `emporium up`, or as the program of the chart's pods."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

@@ -10,8 +10,6 @@ such proof, because only a store that lacked this store's rows would have begun 
 group's history, which may come from a recovery drill or a deliberate restore.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Turns an archive into a backup of both groups. Their state is rebuilt from the ledger alone."""
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from collections.abc import Callable, Iterator

@@ -11,8 +11,6 @@ Nothing is archived before the group forms, and it forms only once every replica
 archive as the others.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

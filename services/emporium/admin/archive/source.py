@@ -1,7 +1,5 @@
 """Reads committed rows from the catalog's leader, an archive object's worth at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
 from http.client import HTTPSConnection

@@ -1,7 +1,5 @@
 """Tests an archive target's behavior with a temporary object, `check/TIME-RANDOM`."""
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Callable

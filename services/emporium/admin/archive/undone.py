@@ -7,8 +7,6 @@ later cancelled too, cancelling order 1 is the right advice. If order 2 expired,
 needed: order 1 is then also a hold, and expires by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

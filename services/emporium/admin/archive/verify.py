@@ -1,8 +1,6 @@
 """Checks an archive by restoring each history to a temporary directory. The archive itself is not
 modified."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from itertools import islice

@@ -9,8 +9,6 @@ cannot be added to the backups of earlier releases. Such a key is called a recor
 while its backup has the size SIZE.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path

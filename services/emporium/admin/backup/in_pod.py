@@ -12,8 +12,6 @@ release than the sender, so only `place` imports from the pod's package.
     wait     keep the volume mounted until a signal arrives
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

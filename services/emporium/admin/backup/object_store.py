@@ -1,7 +1,5 @@
 """Stores an archive's objects, either under an S3 prefix or in a directory."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import hashlib

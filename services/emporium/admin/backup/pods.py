@@ -8,8 +8,6 @@ mounted by an idle pod (with the StatefulSet's own image and permissions), and t
 scaled back when every volume is done. After an interruption the command can be run again.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -6,8 +6,6 @@ backups may fail this test, and hold orders that exist nowhere else. They are ke
 unreadable backups, and do not count towards the number of backups to retain (`keep`).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Creates temporary directories on a data or backup volume, and removes abandoned ones."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import tempfile

@@ -13,8 +13,6 @@ no part of the old groups can mix with them. Files are read and written line by 
 2 are read whole, by `migrations.backups`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import json

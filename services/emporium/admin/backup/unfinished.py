@@ -1,7 +1,5 @@
 """Keeps the directory of an unfinished restore from starting as an empty store."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Checks a backup file by restoring it to a temporary directory, with one replica per group."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 from pathlib import Path

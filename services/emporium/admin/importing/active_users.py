@@ -1,7 +1,5 @@
 """Finds the items that still depend on the items that `cancel-item` would cancel."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

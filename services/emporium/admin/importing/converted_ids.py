@@ -1,8 +1,6 @@
 """Recognizes the ids that a spreadsheet has converted, such as 17 for 0017 or 1-Mar for MAR1,
 and those that were retyped, such as ts_red for TS-RED."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

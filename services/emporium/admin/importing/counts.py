@@ -1,7 +1,5 @@
 """Prevents an import from duplicating items, and a stocktaking file from changing prices."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ machine. Items are not batched, because correcting one row would change the whol
 store could no longer recognize it as a retry.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shlex

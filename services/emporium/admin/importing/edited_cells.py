@@ -4,8 +4,6 @@ The three versions are the exported value (kept in the row's *record*, a `RowRec
 `exported`), the value in the file, and the current value in the store.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

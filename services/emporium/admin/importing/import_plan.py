@@ -1,7 +1,5 @@
 """Compares an item file with a store's items, and lists the writes that an import needs."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Container, Mapping

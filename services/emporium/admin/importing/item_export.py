@@ -1,7 +1,5 @@
 """Reads the editable export from a running store."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from emporium.admin.items.responses import require_field

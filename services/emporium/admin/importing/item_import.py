@@ -4,8 +4,6 @@ The writes are derived from the store's current items, so an interrupted import 
 state: the next run finds only the remaining differences.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ An item's *supply* is the total of all units that it has received. Restocks chan
 not.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,8 +1,6 @@
 """Keeps an import from losing a ticket's room, own limit or sale window, in the cases that only the
 store's items can decide."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any

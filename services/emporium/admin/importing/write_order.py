@@ -1,7 +1,5 @@
 """Sorts an import's writes so that the items are valid, and cannot oversell, after every batch."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Defines an import's plan: its writes, and the warnings that staff must see first."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Fetches the state digest that a running replica reports at `/v1/digest`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The result of one consistency check."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

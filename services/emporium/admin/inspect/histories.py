@@ -6,8 +6,6 @@ counts towards an election. If its checksums are valid, it is still *evidence* o
 committed. CLI commands only read it, and copy the verified data to new files.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from bisect import bisect_left

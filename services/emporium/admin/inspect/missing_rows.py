@@ -4,8 +4,6 @@ A proof is the number and hash of a row that a replica or the archive knows to b
 ledger lacks such a row after a rollback, or if a clone of the store has written to its archive.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path

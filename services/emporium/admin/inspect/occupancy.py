@@ -1,7 +1,5 @@
 """Recounts the occupied units of items with a capacity from the orders, to verify their stock."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Reads all orders of a ledger in their final states, and formats them for order_details.csv."""
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Compares the order CSV files that the replicas write under `output/`."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Iterable, Mapping

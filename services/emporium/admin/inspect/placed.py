@@ -5,8 +5,6 @@ This module loads that state as the replica would at its first start (`storage/r
 group forms only if every replica has the same state, so an intact majority is not enough.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from pathlib import Path

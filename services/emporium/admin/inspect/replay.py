@@ -9,8 +9,6 @@ majority, so it is in that log. The log may end with entries that were never ack
 leader would commit them, too.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

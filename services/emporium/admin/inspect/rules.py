@@ -4,8 +4,6 @@ Recovery can produce invalid items: a batch of item changes may span several led
 recovered ledger may have only the first of those rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain, islice
 from typing import Final

@@ -1,7 +1,5 @@
 """Recovers as much state as possible from a journal with an entry that cannot be applied."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import replace
 from typing import cast

@@ -6,8 +6,6 @@ beside the journal adds the course design and the location of the CSV file. It a
 replica if the journal is missing or unreadable.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import json

@@ -1,7 +1,5 @@
 """Chooses and runs the checks of `emporium verify` for a store's data directory."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from emporium.admin.inspect.findings import Finding

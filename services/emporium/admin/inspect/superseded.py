@@ -1,7 +1,5 @@
 """Finds replicas whose disks were rolled back to a group that an operator has since replaced."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

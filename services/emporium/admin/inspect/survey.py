@@ -1,7 +1,5 @@
 """Checks that a store would start with every row that its disks prove to be committed."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Implements `emporium export`, which writes each replica's items or orders as CSV files."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections import defaultdict

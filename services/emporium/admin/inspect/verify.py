@@ -5,8 +5,6 @@ on request. If the whole group is running, the replicas are compared by the stat
 processes report. Otherwise they are compared by replaying their journals.
 """
 
-from __future__ import annotations
-
 import contextlib
 import tempfile
 import time

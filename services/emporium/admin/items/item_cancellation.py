@@ -4,8 +4,6 @@ Nothing is kept between runs. Each write takes effect only if the order is still
 was read, and an order is cancelled or replaced at most once, so runs can repeat or overlap.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus

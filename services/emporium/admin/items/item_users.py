@@ -1,7 +1,5 @@
 """Finds the items that use another item's stock, as ticket types use the seats of a hall."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

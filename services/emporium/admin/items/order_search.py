@@ -1,7 +1,5 @@
 """Reads filtered lists of orders for the commands, with progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any

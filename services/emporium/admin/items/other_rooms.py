@@ -1,7 +1,5 @@
 """Finds the rooms that lose guests because a cancelled ticket admits to several rooms."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import cache

@@ -1,7 +1,5 @@
 """Checks the documents that `Client.get` returns, which may describe an error."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Describes a store for store.json, and checks that existing data matches the description."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from emporium.core.contracts.roles import GROUPS

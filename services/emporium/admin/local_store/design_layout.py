@@ -1,7 +1,5 @@
 """The processes and default settings of a store, which a course design may determine."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Derives the environment of a process from a course design, and validates its settings."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

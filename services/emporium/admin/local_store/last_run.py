@@ -5,8 +5,6 @@ this record when it rewrites the file. If such a release ran last, this module t
 record, and cannot mistake an older run for the last run.
 """
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass, replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Starts, restarts and stops the processes of a local store. Functions raise LocalError."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable

@@ -8,8 +8,6 @@ missing units are added.
 The *baseline* is the list of all items that a catalog writes to its ledger when it reaches level 3.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain

@@ -7,8 +7,6 @@ are a majority. However, 2 cannot know that the entry is committed, so it does n
 still expects the vote of the old incarnation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from emporium.admin.inspect.replay import ReplicaLog, voter_changes

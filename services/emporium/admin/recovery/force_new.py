@@ -6,8 +6,6 @@ replaced: it must be unable to elect a leader that can apply its log, or be a ca
 committed rows. Conflicting histories in either group are resolved by replacing the catalog.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Defines the plan of `group force-new`, which is first reported and then executed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from emporium.admin.inspect.replay import ReplayedState, ReplicaLog

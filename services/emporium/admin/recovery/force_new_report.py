@@ -1,7 +1,5 @@
 """Explains a plan of `group force-new`: what is left, what is recovered and what is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast
 

@@ -11,8 +11,6 @@ several journals, so it cannot be computed again once any of them is quarantined
 one replica has the complete state, and a run after an interruption copies it to the others.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass

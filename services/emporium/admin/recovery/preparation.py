@@ -1,7 +1,5 @@
 """Decides whether `group force-new` makes a new plan or finishes an interrupted run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -8,8 +8,6 @@ the ledger, called the *reference*. Committed copies contradict each other only 
 rolled back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from itertools import product

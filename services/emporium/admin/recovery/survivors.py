@@ -4,8 +4,6 @@ Instead of a journal, a replica may have a *bootstrap state*: the snapshot and l
 `restore` or `force-new` has written for a new group that has not formed yet.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

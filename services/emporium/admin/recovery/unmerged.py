@@ -1,7 +1,5 @@
 """Saves the orders that a disk has but the recovered ledger lacks, for reconciling."""
 
-from __future__ import annotations
-
 import itertools
 import os
 from collections.abc import Iterable

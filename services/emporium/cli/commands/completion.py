@@ -1,8 +1,6 @@
 """`completion`: a script that lets a shell complete commands, options and the names of
 processes."""
 
-from __future__ import annotations
-
 import argparse
 import shlex
 

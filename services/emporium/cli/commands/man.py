@@ -1,7 +1,5 @@
 """`man`: print a manual page that is generated from each command's `--help`."""
 
-from __future__ import annotations
-
 import argparse
 import re
 

@@ -3,8 +3,6 @@
 The exit code is 0 if every step passed, 130 after an interrupt, and otherwise 1.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -1,7 +1,5 @@
 """The tests and experiments in each design's document, and the steps that repeat them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """The report of `make designs`: the verdicts first, then each design's results."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

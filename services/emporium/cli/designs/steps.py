@@ -1,7 +1,5 @@
 """Runs a design's scenarios and measurements on temporary stores, and checks the results."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable, Mapping, Sequence

@@ -3,8 +3,6 @@
 A user who copies such a command then cannot reach another store by mistake.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """Finds the URLs and the token for requests to the chosen store. Functions raise LocalError."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -1,7 +1,5 @@
 """Reads tokens and the CA from a pod's Secrets and ConfigMaps. Functions raise LocalError."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

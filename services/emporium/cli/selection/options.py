@@ -1,7 +1,5 @@
 """Declares and validates the options that select a store, such as `--data` and `--url`."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

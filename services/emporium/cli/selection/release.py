@@ -1,7 +1,5 @@
 """Finds a store on Kubernetes, and its pods. Functions raise LocalError."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

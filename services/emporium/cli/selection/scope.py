@@ -1,7 +1,5 @@
 """Applies the options that select a store, such as `--data` and `--url`, while a command runs."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 

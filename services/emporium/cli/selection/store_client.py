@@ -1,7 +1,5 @@
 """Creates an API client for the store that a command's options select."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """Finds the data directory for commands that read journals directly, such as `backup`."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from typing import Any

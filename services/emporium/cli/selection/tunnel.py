@@ -7,8 +7,6 @@ owns the clients' port, and probes the pod before it relays a connection. It nev
 request: a client sees a broken connection, and applies its own retry rules.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import http.client

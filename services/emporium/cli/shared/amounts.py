@@ -1,7 +1,5 @@
 """Parses command-line prices, and converts them to the running store's minor units."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from decimal import Decimal

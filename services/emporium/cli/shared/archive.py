@@ -1,7 +1,5 @@
 """Connects `up`, `restore` and `verify` to a local store's archive."""
 
-from __future__ import annotations
-
 import argparse
 from contextlib import AbstractContextManager
 

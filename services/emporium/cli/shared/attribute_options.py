@@ -1,7 +1,5 @@
 """Generates options and table cells for item and order attributes, such as `on_sale`."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """`logs --audit`: merge the audit lines of all processes and commands, and print them."""
 
-from __future__ import annotations
-
 import argparse
 import heapq
 import sys

@@ -1,7 +1,5 @@
 """Sends the requests of `switchover` and the fault commands to a frontend."""
 
-from __future__ import annotations
-
 import argparse
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Asks for confirmation before a change that cannot be undone."""
 
-from __future__ import annotations
-
 import sys
 
 from emporium.cli.shared.console import Console

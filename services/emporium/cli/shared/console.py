@@ -4,8 +4,6 @@ Colour is used only on a terminal, and never when `NO_COLOR` is set (https://no-
 terminal is `dumb`. No meaning depends on colour alone.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Shows the preview of item writes, and asks before them at a terminal."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """Reads and writes item files for `check-items`, `import` and `up`, and declares the options."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable, Collection
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Groups the options of a command by topic in its help."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from typing import Any, Final
 

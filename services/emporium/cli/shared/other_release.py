@@ -1,7 +1,5 @@
 """Warns that a local store's `emporium up` was not restarted after an upgrade."""
 
-from __future__ import annotations
-
 import sys
 
 from emporium.cli.shared.console import Console

@@ -1,7 +1,5 @@
 """An argument parser that suggests corrections for mistyped choices."""
 
-from __future__ import annotations
-
 import argparse
 import difflib
 import re

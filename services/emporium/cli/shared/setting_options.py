@@ -1,7 +1,5 @@
 """Builds command-line options from the definitions of the EMPORIUM_* settings."""
 
-from __future__ import annotations
-
 import argparse
 from functools import partial
 from typing import Any

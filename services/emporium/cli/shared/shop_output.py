@@ -1,7 +1,5 @@
 """Prints items and orders. Optional columns appear only if a row uses them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """The options and store checks that `client`, `load` and `sweep` share."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Stops a local store's processes for `up` and `down`, and prints the result."""
 
-from __future__ import annotations
-
 from emporium.cli.shared.console import Console
 from emporium.local.launcher import GRACE_S, Launcher
 

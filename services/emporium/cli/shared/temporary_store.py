@@ -4,8 +4,6 @@ Each command starts its own store in a temporary directory on free ports, so tha
 running store, and leaves no process behind. The exit code is the verdict.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable
 from contextlib import AbstractContextManager

@@ -1,7 +1,5 @@
 """Inspects parsers, and explains mistakes in a command line at any depth of subcommands."""
 
-from __future__ import annotations
-
 import argparse
 import difflib
 import re

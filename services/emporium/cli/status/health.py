@@ -1,7 +1,5 @@
 """Decides for `emporium status` whether the store can sell, from the reports of its processes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, replace

@@ -1,7 +1,5 @@
 """`status --url`: the state of every process, as one frontend sees it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from http import HTTPStatus

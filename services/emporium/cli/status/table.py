@@ -1,7 +1,5 @@
 """Reads the state of every process of a local store, and prints process states as a table."""
 
-from __future__ import annotations
-
 import re
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ here, before any process starts. The items are copied into the data directory, s
 that starts later reads the same items.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import time

@@ -1,7 +1,5 @@
 """Drops console output that cannot be written, so that printing never fails or blocks."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import queue

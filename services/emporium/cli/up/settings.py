@@ -4,8 +4,6 @@ They are saved in the data directory, so that a restart without options does not
 private orders public. `Setting.scope` determines which settings are saved.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Mapping
 from pathlib import Path

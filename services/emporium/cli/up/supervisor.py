@@ -5,8 +5,6 @@ process that `emporium kill` ended stays down, so that a user can watch the prot
 cases are reported on the console, and a restart also in the log of the process.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

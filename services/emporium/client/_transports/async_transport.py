@@ -4,8 +4,6 @@ aiohttp only moves the bytes. `requests` still prepares each request and reads t
 both clients agree on quoting, credentials, proxies and trusted CAs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import io

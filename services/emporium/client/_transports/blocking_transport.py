@@ -1,7 +1,5 @@
 """The transport of `Client`, which sends in the caller's thread."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import time

@@ -5,8 +5,6 @@ response that arrives byte by byte. These connections ask `TIME_LEFT` before eve
 opened in a temporary thread, which can be abandoned during a lookup or a handshake.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client

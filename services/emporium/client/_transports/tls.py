@@ -1,7 +1,5 @@
 """TLS verification for clients. With a CA file, they trust no other CA and send no plain HTTP."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import os

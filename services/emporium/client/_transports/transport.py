@@ -1,7 +1,5 @@
 """The interface between a call and the transport of its client, and helpers for both."""
 
-from __future__ import annotations
-
 import contextlib
 import contextvars
 import threading

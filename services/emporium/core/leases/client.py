@@ -3,8 +3,6 @@
 The holder's messages are sent under the lock, so they keep their order. Sending never blocks.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable
 from typing import Protocol

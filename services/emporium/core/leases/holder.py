@@ -43,8 +43,6 @@ Invariants
 - There are at most `copies` entries, and four times as many per-key minimum indexes.
 """
 
-from __future__ import annotations
-
 import math
 from collections import OrderedDict
 from collections.abc import Iterable

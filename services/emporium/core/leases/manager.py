@@ -12,8 +12,6 @@ has expired. After a leadership transfer, 1 has the table of leases from 0, and 
 those.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ for all holders to invalidate their entries, so one slow link would slow the who
 without a lease reads from the catalog instead.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import Final

@@ -4,8 +4,6 @@ Under load, two replicas are rarely at the same applied index when they are quer
 take their checkpoints at the same indexes, so those can be compared at any time.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Final

@@ -1,7 +1,5 @@
 """Converts between log time and the cluster time of ledger rows (PROTOCOL 3.3)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from math import inf
 

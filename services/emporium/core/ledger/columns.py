@@ -6,8 +6,6 @@ separately stored piece of the snapshot's text. Concatenated, the table's sectio
 object with one array per column.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Container, Iterable, Iterator, Sequence
 from operator import attrgetter

@@ -5,8 +5,6 @@ rounds are therefore kept, and each new state is compared with earlier reports a
 or ledger length.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Final

@@ -5,8 +5,6 @@ order numbers, because a cancellation changes the totals without adding an order
 trails the catalog, so it is asked for its totals at the rows that the catalog has reported.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 

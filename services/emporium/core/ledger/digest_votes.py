@@ -5,8 +5,6 @@ differ and there is no majority, all of them are suspects. A verdict stands unti
 the same or a later index replaces it, so lag and missed responses neither raise nor clear an alarm.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Literal

@@ -12,8 +12,6 @@ comes from another history and is rejected. A cursor in the reordered part (posi
 has the hash of the last baseline row. A later cursor has the hash of the row at its position.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages.clock import ClockShifted

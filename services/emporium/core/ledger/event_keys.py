@@ -5,8 +5,6 @@ built here contains a tab, so it cannot collide with an idempotency key, custome
 hexadecimal prefix keeps related keys on the same index pages (`rows.key_hash`).
 """
 
-from __future__ import annotations
-
 from typing import Final
 from zlib import crc32
 

@@ -4,8 +4,6 @@ Nothing stored points to that row, so the ledger is searched from its end, on de
 are not replicated state. They stay true, since rows never change and an item is created only once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -10,8 +10,6 @@ which fields were edited, even if columns were removed, cells were reformatted, 
 has more attributes. Staff keep these files, so later releases must still read this format.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache

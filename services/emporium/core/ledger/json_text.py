@@ -1,7 +1,5 @@
 """Compact, deterministic JSON for snapshots, hashes and data sets."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container
 from typing import Any, Final

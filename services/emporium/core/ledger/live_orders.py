@@ -1,7 +1,5 @@
 """Sums over the held and confirmed orders, in one pass over the ledger."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Container, Iterator, Sequence
 from typing import Final

@@ -10,8 +10,6 @@ newest row. A batch of expiries has no such lines. It records *corrections* to t
 earlier rows state; PROTOCOL 6.3 has an example.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import OrderedDict
 from collections.abc import Container, Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ An index of items and states would slow every order. This module instead scans t
 bounded steps, and decodes only the rows whose text could match.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import islice

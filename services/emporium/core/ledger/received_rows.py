@@ -1,7 +1,5 @@
 """Extracts ledger rows, decoded and as text, from messages and commands of any feature level."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.catalog_requests import (
     LedgerPart,
     LedgerRecord,

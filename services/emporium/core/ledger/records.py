@@ -1,7 +1,5 @@
 """Uniform access to both kinds of ledger record: `Sale`, and from feature level 3 `LedgerEvent`."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reads and decodes a page of stored rows at once, for work that covers a whole ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import itemgetter
 

@@ -14,8 +14,6 @@ an event if its third field is a number (PROTOCOL 6.1). In identifiers, "sale" o
 kind. The rows are on disk; memory holds their count, the newest hash and small caches.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import re

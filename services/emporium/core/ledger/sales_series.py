@@ -1,7 +1,5 @@
 """Units sold and revenue over time, as running totals whose differences give any interval."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from itertools import pairwise
 from typing import Final

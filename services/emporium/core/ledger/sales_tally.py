@@ -4,8 +4,6 @@ The sums are not replicated state. They are computed only when a sales report is
 first report after a replica's start counts from the first ledger row.
 """
 
-from __future__ import annotations
-
 from heapq import nlargest
 from typing import Final, get_args
 

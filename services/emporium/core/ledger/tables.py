@@ -3,8 +3,6 @@
 An edition names the files and their columns. Equal states give equal bytes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache, partial
 from operator import attrgetter

@@ -4,8 +4,6 @@ It is the sum of the totals, each weighted by a hash of its item. The catalog an
 compute it independently, and must agree at every ledger row. Items without orders add nothing.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Reads backups of versions 1 and 2: one JSON document, with each group's state as a string."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Decodes the log commands of journal format 1 into current records."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Reads and checks a journal of format 1, without changing it."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sqlite3

@@ -1,7 +1,5 @@
 """Lets read-only commands use a journal of format 1 through a temporary converted copy."""
 
-from __future__ import annotations
-
 import atexit
 import shutil
 import sqlite3

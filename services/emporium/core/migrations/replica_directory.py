@@ -4,8 +4,6 @@ The new journal is written and verified in `migrating/`, and one rename makes it
 then the directory still opens with the old release, and an interrupted migration starts over.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sqlite3

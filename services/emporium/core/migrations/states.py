@@ -6,8 +6,6 @@ The output format is fixed here and does not follow the state machines: replicas
 by different releases must get the same state.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -3,8 +3,6 @@
 Only run.json needs conversion, because an old store.json has a subset of the current fields.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 FORMAT = 1

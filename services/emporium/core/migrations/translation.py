@@ -7,8 +7,6 @@ snapshot. The incarnation, vote, epochs, indexes and hashes are kept, so the gro
 restart.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sqlite3

@@ -5,8 +5,6 @@ its thread for up to a minute. One more thread therefore watches all connectors.
 they are connected.
 """
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from collections.abc import Callable, Mapping, Sequence

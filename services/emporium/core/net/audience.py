@@ -1,7 +1,5 @@
 """Decides which processes outside a replica's group get its heartbeats."""
 
-from __future__ import annotations
-
 from emporium.core.replication.messages import Heartbeat
 
 

@@ -5,8 +5,6 @@ subject alternative name of `emporium:catalog` (any replica of the role) or `emp
 a URI. A frontend's credentials therefore cannot be used to impersonate a voter.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 from functools import partial

@@ -11,8 +11,6 @@ lost; `definite` if nothing can have been sent), `Abandoned` (the caller gave up
 newer leader), `Overloaded` (too many calls in flight) or `TimedOut`. A late response is ignored.
 """
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections.abc import Callable, Iterable, Mapping

@@ -5,8 +5,6 @@ timeout is one heartbeat interval, because a deleted pod's address may silently 
 handshake timeout is four times as long, because all processes are busy after a full restart.
 """
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading

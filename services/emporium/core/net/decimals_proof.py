@@ -4,8 +4,6 @@ A non-default number of decimal places is mixed into the shared secret, so the h
 the two sides differ.
 """
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import dataclass
 

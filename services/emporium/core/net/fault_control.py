@@ -4,8 +4,6 @@ These control messages bypass all injected faults. Otherwise a frontend could ne
 that is partitioned from the frontends.
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.failures import Malformed
 from emporium.core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,

@@ -9,8 +9,6 @@ The table also holds the process's disk delay, which `node/disk_delay.py` applie
 are listed and cleared in one place.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import random

@@ -23,8 +23,6 @@ starts with the version range. Its other fields have the format of the oldest ve
 This module uses no sockets or threads, so it can be tested on bytes alone.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import hmac

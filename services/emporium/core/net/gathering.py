@@ -4,8 +4,6 @@ A thread opts in with `gathered` or `gather_until`. There is no batching timer: 
 as soon as the thread has finished the work that was ready.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager

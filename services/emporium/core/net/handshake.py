@@ -5,8 +5,6 @@ advances all incoming handshakes, so an unauthenticated peer costs no thread, an
 a short frame. A connector waits in its own thread, with one deadline for the whole handshake.
 """
 
-from __future__ import annotations
-
 import math
 import secrets as random_secrets
 import selectors

@@ -13,8 +13,6 @@ number of such connections may be open; beyond that, a new connection evicts an 
 limit, the peer with the most streams loses its oldest stream.
 """
 
-from __future__ import annotations
-
 import errno
 import selectors
 import socket

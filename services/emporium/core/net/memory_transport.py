@@ -5,8 +5,6 @@ decoded, so a message that cannot be encoded fails as on the real transport. The
 table can inject loss, delay, duplication and partitions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import cast

@@ -6,8 +6,6 @@ fail on every retry, and its receiver would silently wait forever. Such messages
 counted in the process's status (`unsendable_messages`), which has an alert.
 """
 
-from __future__ import annotations
-
 import threading
 
 from msgspec.structs import replace

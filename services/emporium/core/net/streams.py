@@ -7,8 +7,6 @@ thread drains. If the queue is full, the frame is dropped and counted: the core 
 messages, and a call fails.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import select

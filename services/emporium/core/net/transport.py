@@ -16,8 +16,6 @@ The stream depends on the message:
 - A group member without a configured address (`_unlisted`) is reached over the stream it opened.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Builds a replica's HTTP app from the routes common to both groups and the edition's routes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from flask import Flask

@@ -1,7 +1,5 @@
 """The route from which archivers read the ledger, including the orders' secret idempotency keys."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

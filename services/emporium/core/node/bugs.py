@@ -1,7 +1,5 @@
 """Distinguishes a bug in the code from a fault of the data or the machine."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable
 from pathlib import PurePath

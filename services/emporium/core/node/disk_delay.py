@@ -4,8 +4,6 @@ The delay blocks the thread that runs the consensus core, as a slow fsync does, 
 measures it as fsync latency.
 """
 
-from __future__ import annotations
-
 from emporium.core.net.faults import FaultTable
 from emporium.core.node.driver import Writable
 from emporium.core.ops.clock import Clock

@@ -20,8 +20,6 @@ the process (PROTOCOL 5.3): a consensus core that has raised is in an impossible
 journal that has raised cannot be trusted until the next start.
 """
 
-from __future__ import annotations
-
 import contextlib
 import heapq
 import itertools

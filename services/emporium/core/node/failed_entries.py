@@ -1,7 +1,5 @@
 """Tells the frontends which log entry crashed a replica, so they can report it after the exit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from emporium.core.contracts.messages.bugs import PROCEDURE, EntryFailed

@@ -1,7 +1,5 @@
 """Measures a replica's disk space, and reports its gauges to the frontends."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 from collections.abc import Callable, Mapping, Sequence

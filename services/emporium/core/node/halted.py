@@ -7,8 +7,6 @@ reason, which a crash loop would hide, and to listen for a leader. After a confl
 catalog its last committed row, which stops sales if the store lacks that row (PROTOCOL 1.18).
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

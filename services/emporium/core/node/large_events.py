@@ -5,8 +5,6 @@ which consensus messages and small requests overtake. A burst of large requests 
 delay consensus messages for so long that the leader loses its quorum.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final, NamedTuple
 

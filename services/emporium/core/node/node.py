@@ -5,8 +5,6 @@ reads, calls other replicas, and replies. It does all of this through the `Conte
 just `step(events, now, clock) -> Effects`, both in the simulation and in production.
 """
 
-from __future__ import annotations
-
 import heapq
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence

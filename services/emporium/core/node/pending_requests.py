@@ -18,8 +18,6 @@ the replica stops. A handler must set `changed` before it makes any change to th
 that would not be undone if the handler then raised an exception.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections.abc import Callable, Generator

@@ -8,8 +8,6 @@ handle, its metrics and its activity log survive `shutdown`. `recover` rebuilds 
 journal, internal port and streams from disk, as after a crash.
 """
 
-from __future__ import annotations
-
 import gc
 import logging
 import math

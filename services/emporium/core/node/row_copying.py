@@ -15,8 +15,6 @@ those rows, so no majority depends on its journal. It deletes the journal, which
 another disk loss, and copies the rows.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections import Counter, deque

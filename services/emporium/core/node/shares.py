@@ -10,8 +10,6 @@ they commit.
 While no small orders arrive, reads and large writes may use all of the replica's time.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable

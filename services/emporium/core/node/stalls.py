@@ -1,7 +1,5 @@
 """Detects replica conditions that are normal briefly, but are faults if they persist."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -5,8 +5,6 @@ requests wait in a queue while the driver continues with other work. Messages be
 not delayed, and neither are cache hits, which need no replica.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from typing import Final

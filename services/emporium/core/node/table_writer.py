@@ -6,8 +6,6 @@ orders are appended to a hidden file, from which the confirmed orders are copied
 file. Only the newest orders are kept, so that a large store is not constantly writing.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

@@ -14,8 +14,6 @@ already carry. Neither the core nor the services therefore know about tracing. O
 get only the first span.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final

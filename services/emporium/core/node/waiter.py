@@ -1,7 +1,5 @@
 """Hands a response from the replica's event loop (the driver) to a waiting request thread."""
 
-from __future__ import annotations
-
 import threading
 
 from emporium.core.ops.telemetry import logs

@@ -1,7 +1,5 @@
 """Reads the last committed row from the journal of a halted replica (PROTOCOL 1.18)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path

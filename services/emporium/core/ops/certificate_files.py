@@ -1,7 +1,5 @@
 """Loads and watches certificate files, and knows when the certificates in use expire."""
 
-from __future__ import annotations
-
 import base64
 import re
 import ssl

@@ -1,7 +1,5 @@
 """Runs a Python script in a child process, which can crash without harming this one."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from typing import BinaryIO

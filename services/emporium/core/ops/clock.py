@@ -5,8 +5,6 @@ that wakes up must see that its lease has expired (PROTOCOL 4.2). Linux provides
 this, and macOS provides CLOCK_MONOTONIC.
 """
 
-from __future__ import annotations
-
 import time
 from typing import Final, Protocol
 

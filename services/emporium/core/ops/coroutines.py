@@ -5,8 +5,6 @@ Code that waits for another process is written once, as a coroutine. Only its in
 coroutine never suspends, and `run_blocking` drives it without a loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import functools

@@ -6,8 +6,6 @@ Other shortages (the system-wide file table, memory, threads) do not end the pro
 thread pauses briefly and continues.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import resource

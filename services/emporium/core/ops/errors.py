@@ -50,8 +50,6 @@ as `JournalLost`, and unrelated exceptions, such as `LocalError`, `InvariantErro
 `StoreError`.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Self
 
 from emporium.core.contracts.messages import failures

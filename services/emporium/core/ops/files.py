@@ -1,7 +1,5 @@
 """File helpers: durable writes, log rotation, and the file names in a data directory."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Sends small requests with http.client, which takes a tenth of the CPU time of `requests`."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import weakref

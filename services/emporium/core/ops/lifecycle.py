@@ -5,8 +5,6 @@ leadership, a lease holder returns its lease. The worker calls `leave` at SIGTER
 serves requests, and `stop` at exit. From `leave` on the process is unready.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable, Iterable

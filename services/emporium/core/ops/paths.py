@@ -3,8 +3,6 @@
 From Python 3.14 on, `Path.exists` returns False for every error. Stored data would then look lost.
 """
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 

@@ -6,8 +6,6 @@ new connections in that time can evict it. Each permit has a fixed deadline, how
 client sends.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 

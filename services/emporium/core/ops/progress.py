@@ -1,7 +1,5 @@
 """Progress on standard error: one changing line on a terminal, and occasional lines in a log."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

@@ -1,7 +1,5 @@
 """Generates unique random ids."""
 
-from __future__ import annotations
-
 import secrets
 from typing import Final
 

@@ -6,8 +6,6 @@ get ASCII replacements and the others get backslash escapes, so printing never r
 error.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import sys

@@ -4,8 +4,6 @@ A byte order mark of UTF-8 or UTF-16 decides the encoding. Without a mark, a fil
 the user names another encoding. Nothing is guessed, because no detector can tell code pages apart.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A thread that calls a function periodically, and can be woken early."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The version of this release, which `make release` sets."""
 
-from __future__ import annotations
-
 from typing import Final
 
 VERSION: Final = "0.8.0"

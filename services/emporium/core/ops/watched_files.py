@@ -1,7 +1,5 @@
 """Reloads configuration files that may be replaced while the process runs."""
 
-from __future__ import annotations
-
 import threading
 import weakref
 from collections.abc import Callable, Sequence

@@ -39,8 +39,6 @@ Search of an Understandable Consensus Algorithm, 5 and 8; Oki and Liskov, Viewst
 4; Gray and Cheriton, Leases, 2.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from typing import Any, Final

@@ -4,8 +4,6 @@ A step receives a batch of events, the monotonic time and the wall clock, and re
 driver must apply the effects in the order that the fields of `Effects` document.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from typing import Any

@@ -4,8 +4,6 @@ A component does not know the consequences of its event. `Core` has one handler 
 records, which performs the consequences in order.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from emporium.core.replication.messages import Entry, Snapshot

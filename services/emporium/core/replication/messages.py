@@ -7,8 +7,6 @@ milliseconds. Log indexes and epochs count from 1, except that a group's first e
 entry, has epoch 0.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import Meta

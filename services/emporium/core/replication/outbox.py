@@ -1,7 +1,5 @@
 """Collects the output of the consensus core's components during one step."""
 
-from __future__ import annotations
-
 from emporium.core.replication import effects as fx
 
 

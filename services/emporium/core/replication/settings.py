@@ -1,7 +1,5 @@
 """Settings of the consensus core. Majorities never depend on them: the log defines the voters."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -4,8 +4,6 @@ It has no protocol logic, only read-only queries. Only `Core` changes the field 
 component changes the fields that it owns. Times are in ms, on the monotonic clock of `now`.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from statistics import median

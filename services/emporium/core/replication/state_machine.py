@@ -1,7 +1,5 @@
 """The interface of the deterministic state machine that a group replicates."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol, runtime_checkable

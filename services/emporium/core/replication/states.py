@@ -3,8 +3,6 @@
 The diagram in docs/internals/protocols.md is drawn from TRANSITIONS.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 

@@ -5,8 +5,6 @@ field types against the annotations, so that a malformed message is a `WireError
 field, never a crash later.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, ClassVar
 
 import msgspec

@@ -14,8 +14,6 @@ over the lines of the rows.
 The module `restore` forms a new group from a backup.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

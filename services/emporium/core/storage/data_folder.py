@@ -31,8 +31,6 @@ fails until an operator acts. In a larger group, the replica halts and postpones
 until there is a leader to recover from (`node/halted.py`).
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

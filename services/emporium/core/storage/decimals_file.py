@@ -5,8 +5,6 @@ formed groups without the setting. That release ignores this file, so writing th
 require a higher feature level.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -5,8 +5,6 @@ follows: the journal is poisoned, the process exits, and the next start recovers
 file in the data directory keeps the replica from failing again when it catches up.
 """
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Iterable

@@ -13,8 +13,6 @@ before 0.5.0 never update this slot, so it may be stale. The slot therefore incl
 chain hash, which shows whether the entry belongs to the current journal.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -16,8 +16,6 @@ short.
 Only one thread at a time may use a journal. `memory_journal` is a fake for tests.
 """
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 import sqlite3

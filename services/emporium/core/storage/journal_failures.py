@@ -13,8 +13,6 @@ the next start does not trust the journal (see `poisoned.py`). After the other f
 journal can be kept, because SQLite has stored the transaction entirely or not at all.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

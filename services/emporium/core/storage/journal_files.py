@@ -4,8 +4,6 @@ Writes and fsyncs to an unlinked file succeed, and SQLite does not notice in WAL
 uses `stat` only: closing a second descriptor of the database would drop SQLite's POSIX locks.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -14,8 +14,6 @@ exactly when the state row says so. A torn, altered, lost or stale record of the
 detected at startup, before the replica votes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sqlite3
 from collections.abc import Iterable, Mapping

@@ -12,8 +12,6 @@ poisoned journal refuses to open until it is repaired. The faults are:
     fail(error)      makes the next write raise; any error but DiskFull poisons the journal
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Sequence

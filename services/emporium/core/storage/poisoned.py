@@ -11,8 +11,6 @@ copy contains this transaction, no acknowledged vote or log entry was lost, so t
 voter.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import shutil

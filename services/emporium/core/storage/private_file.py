@@ -5,8 +5,6 @@ that setting in settings.json. For other stores, a backup reads the setting from
 restore creates the file, so that the restored store cannot start as public by accident.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

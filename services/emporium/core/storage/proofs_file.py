@@ -4,8 +4,6 @@ A proof (`RowProof`) is a report, for example from a halted replica or an archiv
 once committed a certain ledger row. Sales stop while the catalog lacks such a row.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

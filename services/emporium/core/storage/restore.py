@@ -15,8 +15,6 @@ also covers the rows, because the snapshot contains their hash. Startup after a 
 takes no longer than usual.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

@@ -14,8 +14,6 @@ The receiver checks that each part starts where the previous part ended, that it
 the preceding row, and that every row matches its checksum.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections.abc import Callable

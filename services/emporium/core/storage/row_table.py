@@ -22,8 +22,6 @@ The upper 32 bits of a row's checksum hold the number of its secondary keys, so 
 complete index is known without decoding any row.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 import weakref

@@ -1,7 +1,5 @@
 """Helpers for opening SQLite databases: version and permission checks, and lock retries."""
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from collections.abc import Callable

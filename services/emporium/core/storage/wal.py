@@ -10,8 +10,6 @@ The result only decides when to checkpoint. Closing any descriptor of a file dro
 POSIX locks on it, but that is harmless here, because SQLite does not lock the WAL file.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from pathlib import Path

@@ -11,8 +11,6 @@ stock of 1000 (`init_001`), but its tests 3 and 4 sell out a stock of 3 (`init_0
 preset `bookstore`). `config_001` has one process per role, on the ports 8000 to 8002.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from importlib import import_module, resources
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The bookstore's responses that need no Flask context."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.http.web import documents

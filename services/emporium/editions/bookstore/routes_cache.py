@@ -12,8 +12,6 @@ index, because it may be stale. Frontends fill the cache over its internal port;
 for people and for the course designs' programs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ operators, and a follower forwards it to the leader; `shutdown` and `recover` si
 and a restart.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

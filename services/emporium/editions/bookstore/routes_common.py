@@ -1,7 +1,5 @@
 """Request parsing and response formats that the bookstore's roles share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

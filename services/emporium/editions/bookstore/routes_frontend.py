@@ -6,8 +6,6 @@ follow `/v1`: a malformed request or an unknown book gets a problem document. A 
 unknown outcome gets a 503 with "Unknown" and its idempotency key.
 """
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.contracts.messages.catalog_requests import ItemFound, ItemList

@@ -1,7 +1,5 @@
 """The bookstore's `buy` route, which every order replica accepts."""
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.contracts.messages.order_requests import (

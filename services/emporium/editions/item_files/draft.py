@@ -1,7 +1,5 @@
 """Defines `Draft`, the unvalidated cells of an item, which every format's reader produces."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from emporium.core.contracts.rules.attribute_kinds import Attribute

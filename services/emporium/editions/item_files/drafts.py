@@ -1,7 +1,5 @@
 """The input, intermediate records and output of the item reader."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple

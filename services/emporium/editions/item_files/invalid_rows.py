@@ -1,7 +1,5 @@
 """Formats a report of bounded length about a file's invalid rows."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from itertools import groupby

@@ -4,8 +4,6 @@ Unless `skip_invalid` is set, an invalid row fails the whole file, and the error
 rows.
 """
 
-from __future__ import annotations
-
 import csv
 import shlex
 from collections import Counter

@@ -10,8 +10,6 @@
 An edition's own package has its items, the processes of its designs, and its part of the document.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 from importlib import import_module, resources

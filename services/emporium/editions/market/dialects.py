@@ -5,8 +5,6 @@ docs/teaching/editions.md. The other dialects match the programs of the course d
 003 and 004 (toys). All dialects accept the same requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The responses of the `stocks` and `toys` editions. They need no Flask context."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

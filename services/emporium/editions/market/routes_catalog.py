@@ -1,7 +1,5 @@
 """The catalog routes of the `stocks` and `toys` editions."""
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.contracts.messages.catalog_requests import (

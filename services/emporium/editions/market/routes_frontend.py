@@ -3,8 +3,6 @@
 Reads are linearizable.
 """
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.contracts.messages.catalog_requests import ItemFound, ItemList

@@ -1,7 +1,5 @@
 """The order replica routes of the `stocks` and `toys` editions, as in the course designs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

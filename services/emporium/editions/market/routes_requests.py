@@ -1,7 +1,5 @@
 """Request parsing and responses that all roles of the `stocks` and `toys` editions share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ This edition's access-control defaults are defined with the settings (`ops/confi
 here, so that they apply regardless of how a process is started.
 """
 
-from __future__ import annotations
-
 from emporium.contracts.edition import SHOP, Edition, StoreDefaults
 
 

@@ -5,8 +5,6 @@ Customers buy and sell.
 no data.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.contracts.csv_table import Table

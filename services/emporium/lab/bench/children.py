@@ -1,7 +1,5 @@
 """Runs a benchmark's child processes, and waits for them."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

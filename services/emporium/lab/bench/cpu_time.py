@@ -1,7 +1,5 @@
 """Measures the CPU time of process trees, and labels a store's processes by role."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ py-spy samples the thread that holds the GIL in both leaders, the frontend and a
 not pause them, because a pause interrupts system calls and makes idle loops look busy.
 """
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

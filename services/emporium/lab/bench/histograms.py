@@ -1,7 +1,5 @@
 """Reads the histograms of durations in the metrics of a store's processes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 

@@ -4,8 +4,6 @@ Two systems are compared in alternating rounds (A B A B ...), so that background
 A ratio is the median over the rounds. This module does no I/O.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

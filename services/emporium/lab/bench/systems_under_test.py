@@ -4,8 +4,6 @@ Each runs separately from the benchmark's own process, and is stopped afterwards
 on free loopback ports.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -4,8 +4,6 @@ wrk needs far less CPU time per request than the Python generator, which matters
 the measured system share a machine.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import shutil

@@ -5,8 +5,6 @@ is the Authorization header, and `follow_ups` counts the pending confirmations, 
 without waiting for the rate limit. All benchmarked systems receive the same requests.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 ITEM_COUNT = 100

@@ -1,7 +1,5 @@
 """Maps each failure that `check-lab` finds in a student's store to its cause and a lesson."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 

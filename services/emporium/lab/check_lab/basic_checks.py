@@ -1,8 +1,6 @@
 """The checks of a student's store that inject no faults. Each returns a summary, or raises a
 `Problem`."""
 
-from __future__ import annotations
-
 import time
 from typing import Final
 

@@ -6,8 +6,6 @@ begins. A miss late in a pause could thus mean that either the lease or the entr
 checks therefore let an entry age while the catalog runs, and look it up right after pausing.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Sends and records the three requests of the course API: item lookup, trade and order lookup."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

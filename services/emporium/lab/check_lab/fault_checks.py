@@ -1,7 +1,5 @@
 """The checks that kill, pause and restart the processes of a student's store."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Summarizes many `check-lab` runs for a grader, with one row for each student's submission."""
 
-from __future__ import annotations
-
 import fcntl
 import re
 from collections.abc import Iterator, Sequence

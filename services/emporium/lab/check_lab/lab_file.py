@@ -1,8 +1,6 @@
 """Reads and validates lab.toml, in which a student describes a store to `check-lab`.
 `template.toml` explains each setting."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

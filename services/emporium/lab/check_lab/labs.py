@@ -1,8 +1,6 @@
 """The requirements of each lab (course assignment): the checks that apply to it, and the
 requirements that a grader must verify by reading the student's source."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

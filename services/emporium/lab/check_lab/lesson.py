@@ -1,8 +1,6 @@
 """Copies a section of the lesson `fix-a-store.md` into a `check-lab` report, because the student
 who reads the report may not have Emporium's manual."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

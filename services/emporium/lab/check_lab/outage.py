@@ -1,7 +1,5 @@
 """Tells a store that has stopped serving from a store that is working off a queue."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

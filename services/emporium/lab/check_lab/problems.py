@@ -1,7 +1,5 @@
 """The exceptions that end a check without a pass."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.client.orders import BUY, READ, SELL

@@ -1,7 +1,5 @@
 """Runs a shell command, and tracks and signals all processes that it starts."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Starts, signals and stops the processes that a student's lab.toml lists."""
 
-from __future__ import annotations
-
 import re
 import signal
 import socket

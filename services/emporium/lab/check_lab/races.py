@@ -1,8 +1,6 @@
 """Checks a student's store for race conditions, with bursts of concurrent purchases and with buyers
 who compete for an item's last units."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator, Sequence

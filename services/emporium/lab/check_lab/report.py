@@ -1,7 +1,5 @@
 """Builds the report of a `check-lab` run as JSON, and renders it as HTML, text and JUnit XML."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

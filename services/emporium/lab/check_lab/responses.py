@@ -1,7 +1,5 @@
 """Interprets a store's response, in any of the formats that students use."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import deque

@@ -3,8 +3,6 @@
 A student's file then determines only how to start the store and how to send requests to it.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """Runs the selected checks against a student's store, and gives each check a verdict."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import closing

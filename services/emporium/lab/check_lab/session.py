@@ -1,8 +1,6 @@
 """Runs checks against one start of a student's store, and separates out the violations that count
 against Race. After such a violation, the run continues in a new session with a restarted store."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Buys from a student's store, and verifies later responses against the acknowledged purchases."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable, Iterator, Sequence

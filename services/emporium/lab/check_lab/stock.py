@@ -9,8 +9,6 @@ The assignments also allow lookups to disagree with each other during a purchase
 rejection is checked separately.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 

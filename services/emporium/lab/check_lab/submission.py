@@ -1,8 +1,6 @@
 """Checks one student's submission. A run can have a time limit and use a temporary copy of the
 directory, so that a hung store or its leftover data cannot affect later runs."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 import tempfile

@@ -5,8 +5,6 @@ retry. They also send headers and body separately, which breaks a server that re
 with one `recv`.
 """
 
-from __future__ import annotations
-
 import http.client
 import io
 import json

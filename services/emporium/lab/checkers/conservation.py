@@ -5,8 +5,6 @@ history, and returns a `Finding`. The data must be collected after the load has 
 replicas have converged.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterable, Mapping, Sequence
 

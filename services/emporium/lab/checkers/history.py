@@ -6,8 +6,6 @@ from the first attempt until a definite response. A scenario's history is saved 
 to its report.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import threading

@@ -5,8 +5,6 @@ response that contradicts that list, or another response for the same key, is re
 `Violation` without any search.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -23,8 +23,6 @@ part of the initial stock only when every remaining operation was called after t
 reads (which only constrain) are left out as long as the rest still fails.
 """
 
-from __future__ import annotations
-
 import bisect
 import dataclasses
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Converts order requests into history operations, and counts a history's orders by kind."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any, Final

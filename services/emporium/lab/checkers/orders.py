@@ -1,7 +1,5 @@
 """Keys for comparing orders. `Order.__eq__` ignores the customer, the lines and the state."""
 
-from __future__ import annotations
-
 from emporium.client.orders import Order
 
 

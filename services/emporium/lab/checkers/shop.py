@@ -11,8 +11,6 @@ of searching for one. Position n is the state after the first n events.
    lowest valid position, which leaves later calls the most choice, so it never backtracks.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import heapq
 import math

@@ -1,8 +1,6 @@
 """Runs the linearizability checker of `shop.py` on a real store, by converting the store's event
 feed and its HTTP clients' history into the checker's records."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

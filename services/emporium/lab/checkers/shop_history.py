@@ -4,8 +4,6 @@ responses, and feed events.
 Requests are the records of `contracts`. Responses hold only what the HTTP API shows.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from emporium.core.contracts.messages.catalog_requests import BUY, QueryItem, QueryTopic

@@ -13,8 +13,6 @@ One log command can produce several events. Between those events, the stock in t
 from this formula, but the command's final item events must correct the stock.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """Decides whether a response is correct in a given state of the shop model."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import islice

@@ -14,8 +14,6 @@ Requests are numbered, so that a duplicate response, or an exec that is interrup
 does no harm. Files are renamed into place, so that a reader never sees a partial file.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -10,8 +10,6 @@ With TLS, the address is the DNS name, because the certificate does not cover th
 Clients always use the DNS names.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -5,8 +5,6 @@ it responds; leaving the `with` block stops every process and removes the direct
 `LocalCluster.running(folder)` is the store that `emporium up` runs.
 """
 
-from __future__ import annotations
-
 import shutil
 import signal
 import tempfile

@@ -9,8 +9,6 @@ A member is named by its role and ID, as in `catalog-0`. Its address is the `hos
 public port.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Kinds of faults. Each pairs an injection with its recovery."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ Callers whose faults overlap or span several steps use `inject` and `recover` di
 `recover_all` when they finish.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import time

@@ -5,8 +5,6 @@ caption. The verdict is computed by the store's frontends from the acknowledged 
 ledger and every replica's digest.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 import time

@@ -1,7 +1,5 @@
 """Summarizes the latencies and errors that simulated customers observed. Does no I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field

@@ -3,8 +3,6 @@
 Strings are plain text, which the writer escapes. Only `Drawing` and `Included` contain markup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """The content of the report that `emporium evaluate` generates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """The plots of `emporium evaluate`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from itertools import product

@@ -1,7 +1,5 @@
 """Loads the optional plotting library."""
 
-from __future__ import annotations
-
 import importlib
 from types import ModuleType
 

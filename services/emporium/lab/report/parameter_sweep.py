@@ -4,8 +4,6 @@ The sweep measures latency by cache mode and by `p`, the probability that a cust
 after looking it up. The conclusions answer the evaluation questions of the course assignments.
 """
 
-from __future__ import annotations
-
 import math
 import shlex
 import statistics

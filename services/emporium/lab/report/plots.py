@@ -1,7 +1,5 @@
 """Saves matplotlib plots reproducibly: the same data always produces the same file."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The results of a run of test scenarios or `emporium kill-loop`, as JSON, Markdown and HTML."""
 
-from __future__ import annotations
-
 import dataclasses
 import time
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The plot of `emporium bench rush`: buyers, tickets and latency over time."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from typing import Any

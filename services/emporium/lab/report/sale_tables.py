@@ -1,7 +1,5 @@
 """Formats the result tables of the ticket sale benchmark on simulated cloud disks."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Final
 

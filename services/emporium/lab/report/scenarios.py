@@ -3,8 +3,6 @@
 It is built from `Report.to_plain()`, so it can be rebuilt from the JSON file.
 """
 
-from __future__ import annotations
-
 import textwrap
 import time
 from collections.abc import Mapping

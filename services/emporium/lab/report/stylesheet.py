@@ -1,7 +1,5 @@
 """The CSS of HTML reports and their timelines."""
 
-from __future__ import annotations
-
 from typing import Final
 
 STYLE: Final = """

@@ -1,7 +1,5 @@
 """The method, tables and plots in the report of a sweep."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Sequence
 from itertools import product

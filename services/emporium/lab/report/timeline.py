@@ -1,7 +1,5 @@
 """Draws a scenario's timeline as SVG: throughput, write downtime, leaders and faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The tables of the comparison with the tuned PostgreSQL baseline."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 

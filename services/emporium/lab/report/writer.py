@@ -1,7 +1,5 @@
 """Renders a `Document` as terminal text, Markdown or HTML, and writes all report files."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """The books of the two bookstore designs, which scenarios 1 to 8 buy and expect in their logs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final

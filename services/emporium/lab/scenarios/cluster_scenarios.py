@@ -1,7 +1,5 @@
 """Kubernetes scenarios for node faults, Helm upgrades, scaling and API server outages."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import threading

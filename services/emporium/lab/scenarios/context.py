@@ -5,8 +5,6 @@ hold, `evidence` for the proof that its fault really happened, and the other met
 actions. If that proof is missing, the verdict is "not shown" instead of "passed".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

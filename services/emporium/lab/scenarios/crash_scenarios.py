@@ -4,8 +4,6 @@ Each replica records its operations in an activity log. The scenarios compare th
 logs, which are files of the expected lines (see `golden.py`).
 """
 
-from __future__ import annotations
-
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import MemberStatus

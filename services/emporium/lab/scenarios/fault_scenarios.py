@@ -1,7 +1,5 @@
 """Scenarios 12-15, under load: a pause, a retry storm, a lost disk and one-way partitions."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from typing import Any

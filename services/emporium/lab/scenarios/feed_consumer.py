@@ -1,7 +1,5 @@
 """A consumer that rebuilds stock and orders from the event feed alone, and checks each event."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 

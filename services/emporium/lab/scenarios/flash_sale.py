@@ -3,8 +3,6 @@
 Each run creates its own item and leaves no hold open, so it can share a store with other scenarios.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial

@@ -1,7 +1,5 @@
 """The flash sale's checks: pure functions over its customers, orders, items and feed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The customers of the flash sale, and the outcomes that the store acknowledged to them."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@ In mode `leader`, the frontends nominate the leader of the order group, so eithe
 disrupt its elections. The replicas must still agree on one leader.
 """
 
-from __future__ import annotations
-
 from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext

@@ -1,7 +1,5 @@
 """Reads the cluster as one frontend sees it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

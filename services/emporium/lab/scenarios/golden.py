@@ -11,8 +11,6 @@ After a crash (scenarios 5-8), a request may be retried, so a client or the cata
 than once. Updates and orders must still appear exactly once.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import difflib

@@ -7,8 +7,6 @@ Scenarios 1-8 use the original books. The scenarios under load have a million un
 that the background load buys, plus one scarce item. A run creates these if the store lacks them.
 """
 
-from __future__ import annotations
-
 import sys
 
 LOAD_TOPIC = "load"

@@ -9,8 +9,6 @@ that fit the store and lists the others. A named scenario that cannot run gets t
 shown", which fails the job.
 """
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import os

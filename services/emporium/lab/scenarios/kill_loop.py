@@ -6,8 +6,6 @@ at random and may take down a majority. This checks only safety, once every repl
 again.
 """
 
-from __future__ import annotations
-
 import random
 import threading
 import time

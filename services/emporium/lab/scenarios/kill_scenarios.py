@@ -1,7 +1,5 @@
 """Scenarios 9, 10, 11 and 16: kill one process, two processes or all replicas under load."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from signal import SIGKILL
 

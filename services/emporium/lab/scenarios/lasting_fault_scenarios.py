@@ -3,8 +3,6 @@
 The times that they measure are reported as figures, and never compared with a threshold.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from typing import Final

@@ -7,8 +7,6 @@ topic. The search is logged after everything that the replica applied before. On
 the log, all earlier lines are too.
 """
 
-from __future__ import annotations
-
 import functools
 import uuid
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """What a scenario needs from a store, and why a store does not fit."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Creates the background load's items, so that it buys nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Kubernetes scenarios that delete pods and kill processes."""
 
-from __future__ import annotations
-
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.faults import kinds

@@ -1,8 +1,6 @@
 """Checks the store's state and the clients' history after each scenario, once the load has stopped
 and the replicas have converged."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Scenarios 1-4, from the course designs: reads and purchases on a fresh store without faults."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import threading

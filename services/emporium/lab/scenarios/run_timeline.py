@@ -1,8 +1,6 @@
 """Records the timeline of a run: injected faults, cluster changes that frontends observed, and
 purchases."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Sequence

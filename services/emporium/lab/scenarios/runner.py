@@ -1,7 +1,5 @@
 """Runs scenarios one after the other on one store, and writes the report."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import time

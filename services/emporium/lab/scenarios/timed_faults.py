@@ -4,8 +4,6 @@ A fault's write downtime (`gap` in the code) is the longest time between two suc
 any client, from just before the fault until the store is healthy again, including a failback.
 """
 
-from __future__ import annotations
-
 import contextlib
 import statistics
 import time

@@ -4,8 +4,6 @@ A buyer cycles through `PLANS`, so every kind of order occurs early in a run. Th
 order wait for a random time, so that failovers fall between them.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 import threading

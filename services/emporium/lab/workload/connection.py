@@ -1,7 +1,5 @@
 """The minimal HTTP/1.1 client of the fast load generator. It does not decode response bodies."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

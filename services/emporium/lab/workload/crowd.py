@@ -6,8 +6,6 @@ buyers. Once every buyer has a response, rejected buyers come back with new idem
 unsold tickets, until no ticket is available or held. Times are seconds since the first request.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 import random

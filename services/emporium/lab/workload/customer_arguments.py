@@ -1,7 +1,5 @@
 """Command-line options for simulated customers, shared by `emporium client` and `customer_job`."""
 
-from __future__ import annotations
-
 import argparse
 from typing import Final
 

@@ -12,8 +12,6 @@ permissions. To compare cache modes, kill replicas or draw plots, run
 `emporium sweep`, which starts its own stores.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import signal

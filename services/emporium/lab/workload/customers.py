@@ -6,8 +6,6 @@ idempotency key across retries. Every attempt without a definite response is rep
 retry succeeds, because clients can notice these failures.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import threading

@@ -4,8 +4,6 @@ Its clients use the SDK, with retries and frontend failover. The modules `record
 and `customers` each supply a `Behavior`. Benchmarks use the faster `generator` instead.
 """
 
-from __future__ import annotations
-
 import random
 import threading
 import time

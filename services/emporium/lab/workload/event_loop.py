@@ -5,8 +5,6 @@ callback or timer per request, which matters because the load generator shares i
 store.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 import selectors

@@ -9,8 +9,6 @@ so it starts quickly. Each client has one request in flight. The task's `mode` s
      "requests_of": {"get": ["/lookup?item_number=1"]}}
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import random

@@ -1,7 +1,5 @@
 """Computes percentiles and summaries of request latencies."""
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections.abc import Sequence

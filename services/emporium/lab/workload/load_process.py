@@ -1,7 +1,5 @@
 """Runs `emporium load` against a local store, as a child process of `emporium up`."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import threading

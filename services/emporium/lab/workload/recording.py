@@ -8,8 +8,6 @@ operations are recorded. The choice of items, quantities and whether to buy or s
 random seed, but the responses are not reproducible.
 """
 
-from __future__ import annotations
-
 import random
 import threading
 import time

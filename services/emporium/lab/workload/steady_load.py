@@ -5,8 +5,6 @@ its outcome is known. With an operator's token they restock items that are nearl
 the store can go on selling.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import threading

@@ -5,8 +5,6 @@ It is a `Client` that records each operation, and can write each request and res
 for each thread. The recorder and the log may be shared.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cache's HTTP adapter: `/v1/status`, and the routes of the edition."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from flask import Flask, Response

@@ -1,7 +1,5 @@
 """Handles the frontends' cache requests, and records them in the activity log."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

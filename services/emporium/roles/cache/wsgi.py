@@ -1,7 +1,5 @@
 """Builds and starts the components of a cache process, in the WSGI worker."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

@@ -11,8 +11,6 @@ never-decreasing timestamp of log entries, which the leader reads from `context.
 `clock_shift`, the offset from clock resets, gives the cluster time.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence

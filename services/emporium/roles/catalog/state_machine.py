@@ -17,8 +17,6 @@ Invariants
   log time plus the shift from clock resets.
 """
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 from collections.abc import Callable, Container, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Builds a catalog replica and its WSGI app from the settings, in the worker process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

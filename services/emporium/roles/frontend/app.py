@@ -1,7 +1,5 @@
 """Builds the frontend's Flask app from the `/v1` routes, the edition's routes and the web UI."""
 
-from __future__ import annotations
-
 from flask import Flask, Response, request
 
 from emporium.core.http.web import documents, forwarded_prefix, web

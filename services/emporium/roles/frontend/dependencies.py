@@ -1,7 +1,5 @@
 """The dependencies of a frontend's routes. `wsgi.py` or a test builds them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Builds a frontend's components from its settings and starts them, in the gunicorn worker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import asdict
 

@@ -1,7 +1,5 @@
 """Responds to audit and export queries from an order replica's applied state."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ Log time is the clock that stamps the catalog's log entries. The information com
 leader hints and responses. Stale information costs a retry, but never affects safety.
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.replication.messages import Heartbeat

@@ -5,8 +5,6 @@ requests wait here briefly. Most elections finish within that time, and a reject
 leader does not help the client.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any
 

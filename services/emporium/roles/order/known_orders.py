@@ -7,8 +7,6 @@ the order group has not recorded yet.
 A row is recorded once the order group has committed and applied it in its own log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain, islice
 

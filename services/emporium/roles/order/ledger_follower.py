@@ -12,8 +12,6 @@ The registration is also repeated at each new catalog leader, whose ledger may h
 Purchases do not wait for that check, because each row is checked against the hash chain anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 

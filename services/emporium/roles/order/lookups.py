@@ -8,8 +8,6 @@ it, even if the order group has not recorded it yet. Suppose that order leader 0
 read the ledger yet, reported order 7 as missing, an acknowledged order would seem to be lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from math import inf
 from typing import Any, Protocol

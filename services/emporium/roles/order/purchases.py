@@ -6,8 +6,6 @@ idempotency key. The leader therefore compares timestamps: if the row is older t
 request is a retry.
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord, RequestTake, TakeStock

@@ -5,8 +5,6 @@ for the order group's commit (`order.acknowledge: sold`), the recorder pauses br
 larger batch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from math import inf
 

@@ -12,8 +12,6 @@ Invariant: recorded <= proposed <= reach. The buffer has all rows from recorded 
 never more than BUFFER_LIMIT.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable
 

@@ -6,8 +6,6 @@ the leadership, possibly with an unknown outcome. A new leader does not inherit 
 only on its log and the catalog's ledger.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial

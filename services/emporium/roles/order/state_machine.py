@@ -5,8 +5,6 @@ idempotency key. So order numbers have no gaps or duplicates, whatever is propos
 can be rebuilt from the ledger with the same numbers.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Container, Iterator, Sequence
 from typing import Any

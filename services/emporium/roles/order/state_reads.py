@@ -5,8 +5,6 @@ have a stale state. The leader therefore first commits to its group's log every 
 client may know of, and then reads its own rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from typing import Any, Final
 

@@ -13,8 +13,6 @@ A new leader sends nothing until the catalog has accepted (registered) it as the
 failure is definite only if no attempt can have had an effect. Otherwise it is OutcomeUnknown.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable
 from operator import attrgetter

@@ -3,8 +3,6 @@
 The audit compares these totals with the catalog's.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Builds and starts the components of an order replica, in the WSGI worker."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from flask import Flask

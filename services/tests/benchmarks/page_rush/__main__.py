@@ -1,7 +1,5 @@
 """`make bench-shop`: compares a ticket rush on the example shop's page with one on the API."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from dataclasses import replace

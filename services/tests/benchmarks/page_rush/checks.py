@@ -1,7 +1,5 @@
 """Checks what the web page's buyers saw and paid against the store's orders. Does no I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final

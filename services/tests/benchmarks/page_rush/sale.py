@@ -1,7 +1,5 @@
 """Runs a ticket rush on the example shop's page, with a private store and a fake Stripe server."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from dataclasses import dataclass

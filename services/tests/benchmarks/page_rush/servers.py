@@ -1,7 +1,5 @@
 """Runs the example shop behind nginx with the example's own configuration, on loopback."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

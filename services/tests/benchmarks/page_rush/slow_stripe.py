@@ -3,8 +3,6 @@
 The limits are those of https://docs.stripe.com/rate-limits, counted over a sliding second.
 """
 
-from __future__ import annotations
-
 import importlib
 import re
 import sys

@@ -5,8 +5,6 @@ with cookies and a loopback address of its own. The other visitors share connect
 the page. Once every scheduled form has an answer, late buyers take the seats that others release.
 """
 
-from __future__ import annotations
-
 import gzip
 import math
 import random

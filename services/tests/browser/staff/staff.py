@@ -1,7 +1,5 @@
 """What staff do on the Sale, Items and Orders pages. Every step uses only the keyboard."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

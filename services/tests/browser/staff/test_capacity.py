@@ -1,7 +1,5 @@
 """Staff size rooms and move ticket types between them, also before the upgrade is finalized."""
 
-from __future__ import annotations
-
 import contextlib
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Staff set up and run the ticket sale guide's conference in the web UI, with its backend."""
 
-from __future__ import annotations
-
 import contextlib
 import csv
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The staff's dialogs follow the store, and say what a change means for seats and money."""
 
-from __future__ import annotations
-
 import contextlib
 import csv
 from collections.abc import Iterator

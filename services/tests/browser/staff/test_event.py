@@ -1,7 +1,5 @@
 """Staff report on an event, see what they owe, and copy commands for what the pages cannot do."""
 
-from __future__ import annotations
-
 import csv
 import shlex
 from typing import Any

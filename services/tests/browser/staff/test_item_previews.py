@@ -1,7 +1,5 @@
 """The item dialogs show the store's preview, and a ticket needs only its room."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import Any, get_args
 

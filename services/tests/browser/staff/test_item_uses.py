@@ -1,7 +1,5 @@
 """New and existing tickets choose their rooms and goods in one list."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import ANY
 

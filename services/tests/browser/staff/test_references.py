@@ -1,7 +1,5 @@
 """The staff's pages show an order's reference."""
 
-from __future__ import annotations
-
 import csv
 
 import pytest

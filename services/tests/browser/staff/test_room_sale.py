@@ -1,7 +1,5 @@
 """An organizer runs an event from its rooms' pages, by titles alone."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The staff's pages in a shop that has thirty closed items, of which ten sold well."""
 
-from __future__ import annotations
-
 import contextlib
 import csv
 from collections.abc import Iterator

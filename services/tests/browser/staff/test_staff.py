@@ -1,7 +1,5 @@
 """The staff's pages with mistakes, races, hostile text and lost responses."""
 
-from __future__ import annotations
-
 import contextlib
 import uuid
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The web UI of a store whose upgrade is not finalized, which is what the fake store models."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

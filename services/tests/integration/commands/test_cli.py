@@ -1,7 +1,5 @@
 """The `emporium` command against a foreground `up`, with a stand-in for the roles."""
 
-from __future__ import annotations
-
 import json
 import signal
 import socket

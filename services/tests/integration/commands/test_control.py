@@ -1,7 +1,5 @@
 """The supervisor's control route and the frontend's end of it, over a real connection."""
 
-from __future__ import annotations
-
 import http.client
 import subprocess
 import sys

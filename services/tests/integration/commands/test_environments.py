@@ -1,7 +1,5 @@
 """Real stores under nohup, on IPv6, with foreign variables and with simulated storage faults."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

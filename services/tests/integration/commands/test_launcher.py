@@ -1,7 +1,5 @@
 """Processes, their identity and the run file, with a stand-in for the roles."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

@@ -1,7 +1,5 @@
 """Commands run by a user without a home directory, permissions or privileged ports."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """`up` restarts crashed processes, and not those that were killed on purpose."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """The command in an interpreter without UTF-8, and interrupted during its imports."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

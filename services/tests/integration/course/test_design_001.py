@@ -4,8 +4,6 @@
 for test 3 has three for four buys) and the first stock, which its document describes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

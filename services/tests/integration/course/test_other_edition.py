@@ -1,7 +1,5 @@
 """An edition of somebody else: two files in a folder, and a store sells by it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -5,8 +5,6 @@ request id and without retries. Where the seed's program sleeps after a `shutdow
 for a leader. It doesn't wait after a `recover`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`emporium up --like 002|003|004` with a program that was written after the design's document."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

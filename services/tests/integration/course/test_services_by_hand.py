@@ -1,7 +1,5 @@
 """Every role as a command of its own, as docs/teaching/presets.md starts a small store."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

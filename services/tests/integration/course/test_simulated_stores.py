@@ -1,7 +1,5 @@
 """`emporium up` with what the course designs simulate: a slow store, a failing one, deliveries."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Iterator

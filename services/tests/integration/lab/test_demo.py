@@ -1,8 +1,6 @@
 """`emporium demo` ends by itself with a verdict, also without a terminal, and leaves no process
 behind."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """`make designs` with real processes and few requests. No time is checked."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

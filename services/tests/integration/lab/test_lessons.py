@@ -1,7 +1,5 @@
 """The commands of docs/teaching/lessons.md run as written and print the output shown there."""
 
-from __future__ import annotations
-
 import re
 import sys
 from functools import partial

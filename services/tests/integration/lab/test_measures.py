@@ -1,8 +1,6 @@
 """`bench` and `evaluate` run with real processes, with too few requests to measure anything. No
 time is checked."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

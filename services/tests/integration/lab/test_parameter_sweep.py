@@ -1,7 +1,5 @@
 """A short `emporium sweep` with real processes. No time is checked."""
 
-from __future__ import annotations
-
 import io
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`emporium bench rush` with real processes and a small crowd. No time is checked."""
 
-from __future__ import annotations
-
 import io
 import json
 

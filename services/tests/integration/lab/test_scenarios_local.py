@@ -1,7 +1,5 @@
 """All local scenarios and a short kill loop against real processes on this machine."""
 
-from __future__ import annotations
-
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The distribution `emporium-client`: the SDK without the server and its dependencies."""
 
-from __future__ import annotations
-
 import ast
 import importlib.metadata
 import shutil

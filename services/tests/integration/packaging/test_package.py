@@ -1,7 +1,5 @@
 """The package: built from its own files alone, and run in an empty environment."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

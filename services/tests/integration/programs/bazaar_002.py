@@ -1,7 +1,5 @@
 """A customer of the stock bazaar 002, after its document: FRONT and p in the environment."""
 
-from __future__ import annotations
-
 import os
 import random
 

@@ -1,8 +1,6 @@
 """A customer of the toy store 003, written after its document: one kept connection to the host and
 port in the arguments."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import random

@@ -1,7 +1,5 @@
 """A customer of the toy store 004, written after its document: `-p 0.7 -n 50 -i HOST`."""
 
-from __future__ import annotations
-
 import argparse
 import random
 

@@ -1,7 +1,5 @@
 """`verify`, `backup` and `restore` on real journals, without a process."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`group force-new`: a new group after a majority has lost its disks."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from functools import partial

@@ -1,7 +1,5 @@
 """A restored store with many sales loses disks and recovers by itself, with real processes."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

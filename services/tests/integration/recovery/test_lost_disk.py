@@ -1,7 +1,5 @@
 """A replica of a store with many sales comes back without its disk."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import closing

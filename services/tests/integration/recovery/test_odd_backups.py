@@ -1,7 +1,5 @@
 """Backup and restore with wrong files and folders, and wrong command lines."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """What clients may do that don't take their answers, say half of it or nonsense, or are many."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json

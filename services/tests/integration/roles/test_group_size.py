@@ -1,7 +1,5 @@
 """A store of real processes gets two more voters and loses them again, while it sells."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from pathlib import Path

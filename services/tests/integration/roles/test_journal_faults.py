@@ -1,7 +1,5 @@
 """A journal under real faults: kill -9, a full disk, a file-size limit, an fsync that fails."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import random

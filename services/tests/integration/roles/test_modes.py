@@ -1,7 +1,5 @@
 """Leader selection with real processes: switchover, nomination and changing the mode."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator

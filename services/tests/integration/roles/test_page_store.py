@@ -1,7 +1,5 @@
 """One small store of real processes for all that the page can see and do."""
 
-from __future__ import annotations
-
 import http.client
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`emporium up` with the real roles: kills, restarts, verify, backup and restore."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

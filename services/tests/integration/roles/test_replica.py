@@ -1,8 +1,6 @@
 """Whole replicas with their journals and streams on loopback, in one process: the fault hooks,
 the faults between replicas, and the graceful shutdown."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """How every role is served: one worker, a graceful shutdown, limits, and no life after death."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """At a limit of the system a process stops accepting for a while and goes on."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import resource

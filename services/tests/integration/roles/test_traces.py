@@ -1,7 +1,5 @@
 """The trace of a purchase over real processes, span by span, as a collector gets it."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Many viewers of the cluster's events at one frontend of a real store, of every kind."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import socket

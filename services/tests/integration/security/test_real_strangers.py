@@ -1,7 +1,5 @@
 """Strangers at every port of a real store that has few descriptors: it sells all the while."""
 
-from __future__ import annotations
-
 import contextlib
 import selectors
 import signal

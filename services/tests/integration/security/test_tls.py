@@ -1,7 +1,5 @@
 """A store of real processes with TLS between them."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor

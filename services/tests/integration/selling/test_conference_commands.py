@@ -1,7 +1,5 @@
 """The commands and the importer with shared capacity, sale windows and replacements."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """An operator's commands and faults against a small store of real processes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

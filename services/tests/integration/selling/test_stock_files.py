@@ -1,7 +1,5 @@
 """Counts, deliveries and rules without effect, in a running shop."""
 
-from __future__ import annotations
-
 import io
 import json
 from itertools import count

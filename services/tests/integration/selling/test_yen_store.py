@@ -1,7 +1,5 @@
 """A store whose prices have no decimal places, from its item file to a restored backup."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A store of real processes whose programs speak different message versions: a roll, and back."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A real replica stops at a command of a newer release, and continues after its upgrade."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """What customers do, and the history of it for the checker."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace

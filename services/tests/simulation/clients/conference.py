@@ -1,7 +1,5 @@
 """Clients of feature level 5: used items, replacements, conditional cancels and sale windows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 

@@ -7,8 +7,6 @@
 They go on until the end of a run: the store has to be well in spite of them.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING
 

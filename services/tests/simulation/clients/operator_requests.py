@@ -4,8 +4,6 @@
 A removed replica runs on as a learner. In the end every one is a voter again.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from emporium.core.replication import effects as fx

@@ -1,7 +1,5 @@
 """Records every request that passes a frontend, for the shop checker."""
 
-from __future__ import annotations
-
 import dataclasses
 
 from msgspec import structs

@@ -1,7 +1,5 @@
 """Clients of feature level 3. They share customers, items and orders, so their requests race."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from emporium.core.contracts.messages import shop_requests as shop

@@ -1,7 +1,5 @@
 """Clients of feature level 7: conversions, resizes, room swaps and conditional replacements."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages import shop_requests as shop
 from emporium.core.contracts.messages.events import ItemState
 from emporium.core.contracts.rules.extended import (

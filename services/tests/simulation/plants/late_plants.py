@@ -1,7 +1,5 @@
 """More known bugs: rules about what comes late, what outlives, and what counts."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

@@ -1,8 +1,6 @@
 """Planted bugs of the leader's own lease, each with the directed schedule that shows it (PROTOCOL
 1.11)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 

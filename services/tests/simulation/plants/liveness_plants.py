@@ -1,7 +1,5 @@
 """Injected bugs that only the liveness phase finds (PROTOCOL 2.4, 2.6, 2.7)."""
 
-from __future__ import annotations
-
 from emporium.core.replication.election.transfer import LeadershipTransfer
 from emporium.roles.frontend.routing.view import ClusterView
 from tests.simulation.plants.planting import Plant, always

@@ -1,7 +1,5 @@
 """Known bugs of the modes, and what the course designs 002 and 003 do, put into the real code."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from emporium.core.replication import effects as fx

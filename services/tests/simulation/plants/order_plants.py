@@ -1,7 +1,5 @@
 """Known bugs of how orders are shown (PROTOCOL 3.2)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """What a planted bug is, and under which plan its seed runs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace

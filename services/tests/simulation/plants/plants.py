@@ -5,8 +5,6 @@ that random faults seldom meet has a profile: other weights of the faults, anoth
 directed schedule (`scripts`).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 `NOT_SHOWN` has the bugs that a mode can't show, with the reason. All others are planted there.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.simulation.plants.mode_plants import MODE_PLANTS

@@ -1,7 +1,5 @@
 """More directed schedules: what comes late, and leases that outlive who granted them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 

@@ -3,8 +3,6 @@
 A script is a generator: it does something, yields what it waits for, and goes on when that holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, cast
 

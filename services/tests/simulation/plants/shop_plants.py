@@ -4,8 +4,6 @@ Each keeps the replicas equal and the inventory balanced, so the product's own a
 `shows` names the check that must find it.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK

@@ -1,7 +1,5 @@
 """Planted bugs of the voter set, each with the directed schedule that shows it (PROTOCOL 1.5)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """A collector of traces (OTLP over HTTP) within the process of a test."""
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer

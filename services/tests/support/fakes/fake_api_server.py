@@ -1,8 +1,6 @@
 """The part of Kubernetes' API server that a backup uses, over TLS: StatefulSets, and programs that
 run in pods. A pod is a folder with the data of a replica."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """A `Cluster` that injects faults into the fake store, for tests of the scenarios."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

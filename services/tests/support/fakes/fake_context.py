@@ -4,8 +4,6 @@
 proposals commit, when reads are confirmed and when a leadership ends.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 

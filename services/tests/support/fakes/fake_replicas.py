@@ -1,7 +1,5 @@
 """The fake store as nine processes, with elections, a cache and activity logs."""
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The HTTP server of the fake stores."""
 
-from __future__ import annotations
-
 import io
 import json
 import threading

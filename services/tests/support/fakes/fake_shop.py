@@ -1,7 +1,5 @@
 """The fake store as a stock bazaar or toy store, for tests of simulated customers."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

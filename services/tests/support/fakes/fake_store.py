@@ -6,8 +6,6 @@ needs: `fake_replicas` has processes and activity logs, `fake_shop` an edition's
 `fake_ui` a scripted cluster view.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from bisect import bisect_right

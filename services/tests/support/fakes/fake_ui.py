@@ -1,8 +1,6 @@
 """The fake store for browser tests: the real frontend app, a scripted cluster view, and injected
 failures of requests."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator

@@ -1,8 +1,6 @@
 """What stands behind the HTTP adapters in these tests: a connection manager, a replica, a
 supervisor."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """A scripted gateway on loopback, in front of the real frontend app."""
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable, Iterator

@@ -1,8 +1,6 @@
 """A fake store on a substrate that restarts every process, as Kubernetes does, with a fault agent
 for all faults. The fault named by `ignored` is answered and not injected."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import threading

@@ -1,8 +1,6 @@
 """A cluster view, history and event stream for browser tests, with states that are hard to produce
 with real processes: paused and partitioned replicas, returning voters, past failovers."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator

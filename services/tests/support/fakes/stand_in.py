@@ -5,8 +5,6 @@ Its role comes from the environment, as for a real one. An argument `deaf` makes
 `broken` makes it exit at once with a message.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

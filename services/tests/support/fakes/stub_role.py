@@ -5,8 +5,6 @@ real one. STUB_FAILS names an error with which it can't be built; STUB_DRAIN_MS,
 STUB_TAKING_MS and STUB_CLOSING_MS change what takes seconds.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

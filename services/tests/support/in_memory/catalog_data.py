@@ -1,7 +1,5 @@
 """A small data set, and the commands and requests that the catalog's tests use."""
 
-from __future__ import annotations
-
 import json
 
 from emporium.core.contracts.messages.catalog_requests import (

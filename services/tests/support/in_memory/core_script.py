@@ -33,8 +33,6 @@ Heartbeats, offers and appends without entries are left out, but not where lines
 one that goes to several replicas is one line.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """The state machine of the core's scripts and tests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container, Sequence
 

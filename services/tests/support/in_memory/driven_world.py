@@ -1,7 +1,5 @@
 """A fake world around the driver: node, journal and transport that write down what happens."""
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Frontends over a store in memory."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """A helper of the storage tests: transactions that a replica could ask for, and what they leave."""
 
-from __future__ import annotations
-
 import random
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A holder in the hands of a test, which plays the catalog's leader."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from emporium.core.leases.holder import LeaseHolder

@@ -1,7 +1,5 @@
 """A leader without peers, for tests of its leases."""
 
-from __future__ import annotations
-
 from emporium.core.leases.manager import LeaseManager
 from emporium.core.replication import effects as fx
 from emporium.core.replication import messages as m

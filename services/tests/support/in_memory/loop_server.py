@@ -1,7 +1,5 @@
 """The worker's protocol and application on an event loop that the test runs step by step."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools

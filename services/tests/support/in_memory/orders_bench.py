@@ -1,7 +1,5 @@
 """An order replica in the hands of a test, which plays the catalog."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a part of the core needs, for tests of that part alone."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from emporium.core.replication import messages as m

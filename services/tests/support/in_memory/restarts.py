@@ -1,7 +1,5 @@
 """What a state comes to at a restart, and the form that backups of version 2 had."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The logs of both groups for any sequence of requests, and disks that hold parts of them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """A role that holds when it has copied one part of another replica's rows: `held_copy.py ROLE`."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

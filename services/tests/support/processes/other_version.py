@@ -4,8 +4,6 @@ The program is this one; only what it says of itself differs, which is enough as
 has changed its form.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,8 +1,6 @@
 """Real S3 servers from conda-forge, with credentials and one bucket. TEST_S3_SERVER selects the
 server for tests that name none."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -4,8 +4,6 @@ Its loopback has all ports free, also 8000, and reaches nothing outside. When th
 kernel ends everything that it started. Linux alone has such namespaces, and not for everybody.
 """
 
-from __future__ import annotations
-
 import queue
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """`emporium up` as a process of its own, for tests that observe it from outside."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Export, backup and restore take shortcuts through large ledgers without changing the result."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

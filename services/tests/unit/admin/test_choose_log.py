@@ -1,7 +1,5 @@
 """Which journal has all that a group has acknowledged: the voters are those of the log."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.admin.inspect.replay import ReplicaLog, choose_log

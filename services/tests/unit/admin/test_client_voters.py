@@ -1,7 +1,5 @@
 """How an operator's program changes voters: whom it asks, how often, and when it gives up."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from types import SimpleNamespace

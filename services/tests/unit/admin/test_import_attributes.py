@@ -1,7 +1,5 @@
 """Item files with `uses` and sale windows."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

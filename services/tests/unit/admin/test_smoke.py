@@ -1,7 +1,5 @@
 """The smoke test of an installed store, with documents as a frontend returns them."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

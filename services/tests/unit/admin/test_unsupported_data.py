@@ -1,7 +1,5 @@
 """Offline commands neither skip data of a newer release nor treat it as corrupt."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The command line helps: with suggestions, and with completion in a shell."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """`make designs`: its verdict and report, with invented steps and measurements."""
 
-from __future__ import annotations
-
 import io
 import signal
 from collections import Counter

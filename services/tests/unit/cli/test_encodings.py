@@ -1,7 +1,5 @@
 """Output on terminals without UTF-8, and arguments that are not UTF-8."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -1,7 +1,5 @@
 """Unusable directories, files and ports give a one-line error without a traceback."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

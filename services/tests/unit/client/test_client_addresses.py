@@ -1,7 +1,5 @@
 """Forms of a store's address, and which of them use the environment's proxy and .netrc."""
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`deadline_s` bounds a whole call. Without it, these servers would hold a call indefinitely."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import socket

@@ -1,7 +1,5 @@
 """The client believes only the store's own response to the request that it sent."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

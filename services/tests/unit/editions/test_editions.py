@@ -1,7 +1,5 @@
 """The shops' data, and the readers of their files."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The bookstore's own routes on a frontend, in the form that the seeds' client logs show."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

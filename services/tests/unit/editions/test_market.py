@@ -1,7 +1,5 @@
 """The routes of stocks and toys: each with good and bad input, in every dialect."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import ANY

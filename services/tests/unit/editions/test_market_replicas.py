@@ -1,7 +1,5 @@
 """The routes of stocks and toys at the replicas of both groups, and the copies of frontends."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

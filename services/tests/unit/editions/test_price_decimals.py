@@ -1,7 +1,5 @@
 """Item files in currencies with 0 or 3 decimal places."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.contracts.activity import InitialItem

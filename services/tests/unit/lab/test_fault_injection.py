@@ -1,7 +1,5 @@
 """The scenario job's queue, and the Cluster port on Kubernetes with a fake API server."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Lessons that fail midway."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from itertools import cycle

@@ -1,7 +1,5 @@
 """Single readings that scenarios rely on, on a fake store that answers late."""
 
-from __future__ import annotations
-
 import dataclasses
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Permissions and atomic writes in a data directory."""
 
-from __future__ import annotations
-
 import resource
 import stat
 from pathlib import Path

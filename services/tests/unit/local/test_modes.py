@@ -1,7 +1,5 @@
 """`--mode` of the command line."""
 
-from __future__ import annotations
-
 from argparse import ArgumentTypeError
 
 import pytest

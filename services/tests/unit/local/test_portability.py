@@ -1,7 +1,5 @@
 """Code that behaves differently on macOS, exercised on any system."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Ports of temporary stores: no port is used by two processes, nor twice in a row."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """When a store is ready, and a replica, while one fetches what it has lost."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any

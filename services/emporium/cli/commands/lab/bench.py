@@ -5,8 +5,6 @@ outcome. A slow result never fails the command. Ratios within one run carry over
 but absolute rates and times do not.
 """
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """`check-lab`: check a student's own store, or grade a class."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

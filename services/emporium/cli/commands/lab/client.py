@@ -3,8 +3,6 @@
 The exit code is 0 if every request got a response, and all orders match the customers' records.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -6,8 +6,6 @@ evidence of the failover: a new process, newer epochs and enough purchases. Ever
 deadline.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from functools import partial

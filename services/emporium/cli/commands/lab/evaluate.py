@@ -1,7 +1,5 @@
 """`evaluate`: measure latency by tier and cache mode, as the bookstore designs do."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from dataclasses import asdict

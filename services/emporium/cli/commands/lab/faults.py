@@ -1,7 +1,5 @@
 """`cut`, `delay`, `slow-disk`, `heal`: link and disk faults in a running store."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

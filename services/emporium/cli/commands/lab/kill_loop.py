@@ -1,7 +1,5 @@
 """`kill-loop`: kill and pause random replicas of a temporary store, and check the result."""
 
-from __future__ import annotations
-
 import argparse
 import random
 from pathlib import Path

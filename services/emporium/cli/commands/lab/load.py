@@ -1,7 +1,5 @@
 """`load`: clients that buy and read in a running store until they are stopped."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

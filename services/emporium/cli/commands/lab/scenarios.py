@@ -1,7 +1,5 @@
 """`scenarios`: run fault scenarios against a temporary store, and check the results."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

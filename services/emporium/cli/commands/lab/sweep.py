@@ -3,8 +3,6 @@
 The exit code is 0 if all requests got responses, all orders match and all replicas are equal.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`archive`: continuously archive a store whose services were started by hand."""
 
-from __future__ import annotations
-
 from emporium.admin.archive import program
 from emporium.cli.shared.options import Commands
 

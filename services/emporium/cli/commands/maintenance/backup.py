@@ -1,7 +1,5 @@
 """`backup`: write a store's catalog and orders to a file."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`export`: write each replica's items and orders to CSV files."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

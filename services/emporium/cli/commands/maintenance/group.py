@@ -1,7 +1,5 @@
 """`switchover` and `group`: change a replica group's leader or voters, or rebuild the group."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

@@ -1,7 +1,5 @@
 """`pods pull`, `fetch`, `place` and `delete`: manage the data of a store on Kubernetes."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from pathlib import Path

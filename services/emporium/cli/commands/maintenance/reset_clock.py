@@ -1,7 +1,5 @@
 """`reset-clock`: set the replicated cluster time to the clocks of the catalog's machines."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """`restore`: replace a stopped store's data from a backup or an archive."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

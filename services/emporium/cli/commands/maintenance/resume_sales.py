@@ -1,7 +1,5 @@
 """`resume-sales`: accept the loss of orders, so that a store which lacks them sells again."""
 
-from __future__ import annotations
-
 import argparse
 
 from emporium.admin.upgrade import Frontends

@@ -1,7 +1,5 @@
 """`upgrade status` and `upgrade finalize`: show or raise the store's feature level."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

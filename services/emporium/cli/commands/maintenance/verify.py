@@ -1,7 +1,5 @@
 """`verify`: check a store, a backup file or an archive."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`availability`: show how many units of each item can be bought now."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """`cancel-item`: take items off sale, remove them from all orders, and list the refunds."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """`check-items`: validate an item file, and show or convert its items."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

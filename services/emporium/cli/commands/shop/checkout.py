@@ -1,7 +1,5 @@
 """`buy`, `confirm` and `cancel`: place an order, confirm a hold, or cancel an order."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """`edit-item`, `add-item`, `restock` and `price`: change or add one item in a running store."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from typing import Any

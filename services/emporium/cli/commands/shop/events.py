@@ -1,7 +1,5 @@
 """`events`: print the store's event feed."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import logging

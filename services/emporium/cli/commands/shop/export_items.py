@@ -1,7 +1,5 @@
 """`export-items`: write the items of a running store to a file for editing."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`import`: add and update the items of a running store from a file."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

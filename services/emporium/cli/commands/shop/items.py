@@ -1,7 +1,5 @@
 """`items`: list the items of a running store."""
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import json

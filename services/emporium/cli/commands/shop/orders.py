@@ -1,7 +1,5 @@
 """`orders`: list the most recent orders of a running store, or show one order."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

@@ -1,7 +1,5 @@
 """`down`: stop a local store and keep its data."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 

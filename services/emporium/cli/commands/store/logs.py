@@ -1,7 +1,5 @@
 """`logs`: show the logs of a store's processes, or its audit log."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from pathlib import Path

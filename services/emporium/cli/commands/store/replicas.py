@@ -1,7 +1,5 @@
 """`kill`, `start`, `restart`, `pause` and `resume`: control the processes of a local store."""
 
-from __future__ import annotations
-
 import argparse
 import signal
 

@@ -5,8 +5,6 @@ and overrides the environment. The preset that `--like` names supplies the remai
 service replaces this process with `exec`, so it receives the signals and sets the exit code.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -1,7 +1,5 @@
 """`status`: show the state of each process, and whether the store can sell."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

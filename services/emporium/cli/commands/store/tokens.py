@@ -1,7 +1,5 @@
 """`token add`, `list`, `revoke` and `archive`: a token for each person or program."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import secrets

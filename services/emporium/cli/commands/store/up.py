@@ -1,7 +1,5 @@
 """`up`: run a store on this machine, in the foreground."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import shlex

@@ -4,8 +4,6 @@ The log, `/readyz` and the health report all use these texts. The last two are p
 name no address and quote no error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """The recovery command that the messages of replicas and tools recommend."""
 
-from __future__ import annotations
-
 from typing import Final
 
 FORCE_NEW: Final = "group force-new"

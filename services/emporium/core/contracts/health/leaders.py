@@ -1,7 +1,5 @@
 """Finds a group's leader from heartbeats. Routing uses the result; safety never depends on it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from emporium.core.replication.messages import Heartbeat

@@ -4,8 +4,6 @@ The store cannot know why. Its disks may have returned to a snapshot, and the or
 Or a clone may have written a rehearsal's orders to the archive. Only the operator can tell.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages.missing_orders import ARCHIVE

@@ -1,7 +1,5 @@
 """The status fields of a process from which health problems are diagnosed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Final

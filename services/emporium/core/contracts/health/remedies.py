@@ -4,8 +4,6 @@ A command in backquotes is complete, and safe to run as printed. Forming a new g
 force-new`) is advised only when starting a stopped replica cannot help.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

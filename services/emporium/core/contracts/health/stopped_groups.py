@@ -1,7 +1,5 @@
 """Tracks, at a frontend, the groups that have stopped at a log entry which they cannot apply."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.contracts.messages.bugs import EntryFailed
 from emporium.core.replication.messages import Heartbeat

@@ -1,7 +1,5 @@
 """The `health` object of `/v1/cluster` and of a frontend's `/status`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

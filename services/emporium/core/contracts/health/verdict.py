@@ -4,8 +4,6 @@ Frontends, `emporium status` and the smoke test all call `diagnose`. The metrics
 web UI show the result of a frontend's call.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """The messages that an archiver and the catalog's leader exchange over HTTP."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Queries that audit or export a replica's state, with bounded work per step."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

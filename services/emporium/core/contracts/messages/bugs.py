@@ -3,8 +3,6 @@
 The error's text stays in the replica's log file, because it may quote a customer's data.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages.failures import Unavailable

@@ -1,7 +1,5 @@
 """A frontend's requests to a cache, their responses, and the keys of cache entries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """The audit response that includes the items' capacities."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from emporium.core.contracts.messages.audit_requests import ItemCountsPage

@@ -1,7 +1,5 @@
 """The message that propagates a purchase's trace context between replicas."""
 
-from __future__ import annotations
-
 from emporium.core.replication.wire import Record
 
 

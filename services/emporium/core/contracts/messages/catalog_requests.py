@@ -5,8 +5,6 @@ A "take" is the stock deduction of a plain purchase, and `request_id` is an idem
 ledger row is "visible" once no cache can still serve older data.
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.events import LedgerEvent, Line, OrderStatus
 from emporium.core.contracts.rules.attributes import (
     NO_ITEM_ATTRIBUTES,

@@ -1,7 +1,5 @@
 """The query with which frontends compare the replicas of a group."""
 
-from __future__ import annotations
-
 from emporium.core.replication.wire import Int64, Record
 
 

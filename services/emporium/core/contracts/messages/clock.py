@@ -1,7 +1,5 @@
 """The records of a clock reset (PROTOCOL 3.3)."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from emporium.core.replication.wire import Int64, Record

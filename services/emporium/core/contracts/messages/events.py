@@ -1,7 +1,5 @@
 """The records of the ledger from feature level 3 on (PROTOCOL 6.1)."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final, Literal
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """The errors that any request can get. After a definite failure, that attempt had no effect."""
 
-from __future__ import annotations
-
 from emporium.core.replication.wire import Int64, Record
 
 RETRY_AFTER_MS = 1_000

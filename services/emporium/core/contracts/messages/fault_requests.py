@@ -1,7 +1,5 @@
 """Faults of links and disks, which an operator injects through a frontend."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.replication.wire import Int64, Record

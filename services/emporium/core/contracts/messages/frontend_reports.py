@@ -3,8 +3,6 @@
 All times are milliseconds since 1970, by the clock of the frontend that has measured them.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication.wire import Int64, Record
 
 

@@ -1,7 +1,5 @@
 """Commands that the catalog's leader proposes by itself, from feature level 5 on."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from emporium.core.replication.wire import Int64, Record

@@ -5,8 +5,6 @@ Each text ends with the log index at which the sender applied the row. The hash 
 index.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from emporium.core.contracts.messages.catalog_requests import StockTaken

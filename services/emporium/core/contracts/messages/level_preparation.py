@@ -4,8 +4,6 @@ Some levels recount all existing orders when they are enabled. Replicas count th
 page beforehand, so that applying `SetLevel` does not have to read all of it at once.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL

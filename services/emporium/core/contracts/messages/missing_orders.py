@@ -4,8 +4,6 @@ A proof (`RowProof`) shows that a ledger row was once committed. Its *source* is
 archived history that still has the row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

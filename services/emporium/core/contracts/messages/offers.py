@@ -1,7 +1,5 @@
 """The read behind `/v1/availability`: items with the items that they use, as of one instant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import ClassVar
 

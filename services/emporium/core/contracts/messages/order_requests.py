@@ -1,7 +1,5 @@
 """The requests to the order role, their responses, and the command in its log."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.catalog_requests import AnyOrder, LedgerRecord, Sale
 from emporium.core.replication.wire import Int64, Record
 

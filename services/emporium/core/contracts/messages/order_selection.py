@@ -1,7 +1,5 @@
 """The linearizable query for orders by item, state and customer."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from emporium.core.contracts.messages.catalog_requests import AnyOrder, Order

@@ -1,7 +1,5 @@
 """Measurements that a replica reports to the frontends, for `/v1/cluster`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

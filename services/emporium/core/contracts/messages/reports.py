@@ -1,7 +1,5 @@
 """Linearizable queries for the staff's pages, from feature level 5 on."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from emporium.core.contracts.messages.catalog_requests import ItemDetails, _ExtendedItemDetails

@@ -1,7 +1,5 @@
 """Requests, responses and commands for carts, holds, item writes and the event feed."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final, Literal
 
 from emporium.core.contracts.messages.catalog_requests import (

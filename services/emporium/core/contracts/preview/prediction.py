@@ -3,8 +3,6 @@
 A *ticket* is an item with `uses`. Fields and changes are in the API's JSON form.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

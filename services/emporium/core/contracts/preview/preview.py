@@ -1,7 +1,5 @@
 """Judges proposed changes of items."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

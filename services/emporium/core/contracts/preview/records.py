@@ -1,7 +1,5 @@
 """The result of a preview. Class names and docstrings are published in the OpenAPI document."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from msgspec import Struct, field

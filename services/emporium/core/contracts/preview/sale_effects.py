@@ -1,7 +1,5 @@
 """Describes how a write changes what customers can order, and at what price."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

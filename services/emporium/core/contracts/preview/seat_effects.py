@@ -1,7 +1,5 @@
 """Describes how a write changes the units that existing orders have, and those that are free."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

@@ -4,8 +4,6 @@ Whether a title is ambiguous depends on the whole preview. So a text first has a
 item, and `with_titles` replaces them all at the end.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -3,8 +3,6 @@
 To add a type, define a subclass of `Kind` and an alias like `Count`.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from contextlib import suppress

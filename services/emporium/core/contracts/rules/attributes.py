@@ -4,8 +4,6 @@ Never rename, remove or retype a released attribute, or change its default. Stor
 values that are at their default, so a new default would change their meaning.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 from emporium.core.contracts.rules.attribute_kinds import (

@@ -7,8 +7,6 @@ The subclass is used only if an extended attribute is set, so every other record
 earlier releases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, cast
 

@@ -1,7 +1,5 @@
 """Validates the item attributes that depend on other attributes or items (PROTOCOL 6.8)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ The HTTP adapters check the same fields with their own error messages. The servi
 check them again, so that no internal caller can bring an invalid command into the log.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Protocol

@@ -4,8 +4,6 @@ The first releases had only `Purchase`, `TakeStock` and `Sale`. Those records re
 and log commands of a plain purchase, so that old and new processes can run side by side.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import astuple
 
 from emporium.core.contracts.messages.catalog_requests import Order, Sale, TakeRefused, TakeStock

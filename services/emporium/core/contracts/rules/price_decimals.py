@@ -1,7 +1,5 @@
 """The number of decimal places of a store's currency. Stored prices are in its minor unit."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Prices as decimal text, for tables and exported files."""
 
-from __future__ import annotations
-
 
 def format_price(cents: int, decimals: int = 2) -> str:
     """A price in minor units as an amount with that many decimal places, such as `10.00`."""

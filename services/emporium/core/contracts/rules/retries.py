@@ -5,8 +5,6 @@ cancellation has no stored outcome. Each attempt is decided by the order's curre
 change between attempts (PROTOCOL 6.3).
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
 from emporium.core.contracts.messages.shop_requests import (
     OrderResult,

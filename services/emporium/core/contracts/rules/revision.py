@@ -4,8 +4,6 @@ A replica with a simulated storage delay appends the delay to its revision, so t
 extend their timeouts without a setting of their own.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,8 +1,6 @@
 """The limits of carts, holds and item batches. The catalog enforces them when it applies a log
 entry, so changing a limit needs a new feature level (PROTOCOL 1.15)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ also inserted inside the text, between any possible separator and a formula. Tex
 escaped gets another apostrophe, so that `unescaped` restores every text.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

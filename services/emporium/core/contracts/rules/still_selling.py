@@ -4,8 +4,6 @@ For example, taking a hall off sale or giving it a sale window stops only direct
 The tickets that use the hall still sell.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final

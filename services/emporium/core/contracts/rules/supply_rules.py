@@ -1,7 +1,5 @@
 """Checks that an item's units are set in exactly one way: by a stock, a capacity or its `uses`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

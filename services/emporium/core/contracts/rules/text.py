@@ -9,8 +9,6 @@ Bidirectional formatting characters are allowed, because titles in Hebrew and Ar
 could change how a line of a log reads, so `in_a_line` escapes them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

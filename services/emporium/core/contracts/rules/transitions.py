@@ -8,8 +8,6 @@ The states are:
      └─► confirmed ─────┘
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Final, NamedTuple
 

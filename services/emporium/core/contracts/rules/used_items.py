@@ -10,8 +10,6 @@ order of 2 tickets that each use a seat of a hall has the lines (ticket, 2) and 
 `used` entry (0, 1, 2).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ waiting requests time out. Such a request is cheap here, because only its header
 and it has neither a task nor a timer.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

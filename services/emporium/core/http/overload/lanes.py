@@ -4,8 +4,6 @@ Each kind has its own queue, called a *lane*. Placing an order takes several ite
 If each iteration also served, for example, ten thousand reads, the order would take seconds.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 Request threads share the GIL with the event loop, so a dozen busy threads would starve the loop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final

@@ -5,8 +5,6 @@ own iteration of the event loop, called a *pass*. The code of a short stage that
 system calls stays in the CPU's caches, and so runs much faster.
 """
 
-from __future__ import annotations
-
 import types
 from collections.abc import Generator
 from contextvars import ContextVar

@@ -6,8 +6,6 @@ proxy share one bucket. Key prefixes can tell such clients apart, which stops a 
 not an attacker.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import OrderedDict
 from dataclasses import dataclass, field

@@ -15,8 +15,6 @@ predicts a timeout. A request on the event loop is queued despite that predictio
 there costs almost nothing and preserves the arrival order.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections import deque

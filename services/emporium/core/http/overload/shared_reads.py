@@ -6,8 +6,6 @@ If that client now joined the request, it would see the state before its own wri
 therefore wait together, and share the next request.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable
 from typing import Final

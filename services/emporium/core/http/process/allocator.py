@@ -1,7 +1,5 @@
 """Keeps glibc's heap from fragmenting, which would let a worker grow for hours."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import sys

@@ -5,8 +5,6 @@ load balancer has seen it unready (PROTOCOL 5.3). So SIGTERM starts that work in
 then stops the loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -3,8 +3,6 @@
 Import it before gunicorn, which parses some of them at import and fails on an empty value.
 """
 
-from __future__ import annotations
-
 import os
 
 for _name in ("WEB_CONCURRENCY", "GUNICORN_CMD_ARGS", "FORWARDED_ALLOW_IPS", "SCRIPT_NAME"):

@@ -12,8 +12,6 @@ with its group is alive, and restarting it would not help. The server has a few 
 with a timeout, so that an exhausted pool of request threads never looks like a dead process.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

@@ -1,7 +1,5 @@
 """Makes a gunicorn worker exit when its master dies."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import signal

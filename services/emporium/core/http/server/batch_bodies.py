@@ -1,7 +1,5 @@
 """The larger body limit of carts and item batches, and a bound on all buffered input."""
 
-from __future__ import annotations
-
 from typing import Final
 
 DEFAULT_BODY_BYTES: Final = 64 * 1024

@@ -9,8 +9,6 @@ That bounds the memory of a pipelining client, and ensures that the rejection of
 after the responses to earlier requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

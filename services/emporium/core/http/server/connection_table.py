@@ -1,7 +1,5 @@
 """Tracks a worker's client connections by state, to time them out and to evict them when full."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Serves the requests of every role: routes on the event loop first, then Flask in threads."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import math

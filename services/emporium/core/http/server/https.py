@@ -6,8 +6,6 @@ In an echo server, uvloop's transport kept 688 KiB per connection after a body o
 KiB when it received the data in small slices. `SSLObject` alone kept a steady 56 KiB.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 import time

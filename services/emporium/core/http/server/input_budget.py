@@ -3,8 +3,6 @@
 Each connection has a small allowance. Any memory beyond it is a *loan* from a shared budget.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final, Protocol
 
 from emporium.core.http.server import batch_bodies

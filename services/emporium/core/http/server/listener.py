@@ -4,8 +4,6 @@ The event loop's own server accepts without a limit, and resets waiting clients 
 out. This listener leaves such clients in the kernel's backlog.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -5,8 +5,6 @@ is produced after the previous chunk has been sent. One thread produces the chun
 so a slow client holds no thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Builds error responses for requests that never reach a route, such as malformed requests."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Callable
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Converts a parsed HTTP request to a WSGI environment, and a reply to bytes."""
 
-from __future__ import annotations
-
 import io
 import re
 import sys

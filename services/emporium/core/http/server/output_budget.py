@@ -5,8 +5,6 @@ only once a second, and when the estimate reaches the limit. The socket option T
 no alternative: it would not bound the total, and macOS lacks it.
 """
 
-from __future__ import annotations
-
 import fcntl
 import math
 import socket

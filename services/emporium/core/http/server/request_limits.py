@@ -4,8 +4,6 @@ httptools parses requests but has no limits. `RequestLimits` cuts the input into
 cross the end of a request, and rejects a piece before the parser would buffer too much.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -5,8 +5,6 @@ thread that has been idle longest. All threads are started up front, because the
 unable to create them later.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable

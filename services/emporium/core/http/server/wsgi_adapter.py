@@ -5,8 +5,6 @@ thread. Unlike general-purpose adapters, this one also frees the thread of a req
 wait under the concurrency limit, and restarts the request later (`overload/request_queue.py`).
 """
 
-from __future__ import annotations
-
 import io
 import operator
 from collections.abc import Callable

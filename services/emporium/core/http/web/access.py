@@ -8,8 +8,6 @@ and OPERATOR. The manage token therefore has the scope SELL, and routes that wri
 `require_manager` to tell it from the sell token.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ generated otherwise. It is the trace id in the logs, and is unrelated to a purch
 key (`request_id`).
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 import re

@@ -5,8 +5,6 @@ outcome. An *export*, which is a response that contains customer ids, is recorde
 Routine reads and invalid tokens are only counted, and their totals are written periodically.
 """
 
-from __future__ import annotations
-
 import secrets
 from dataclasses import dataclass, field
 from http import HTTPStatus

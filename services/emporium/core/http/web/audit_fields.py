@@ -1,7 +1,5 @@
 """Extracts the fields of an audit log line from a request that has not been validated yet."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

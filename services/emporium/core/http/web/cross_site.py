@@ -12,8 +12,6 @@ The UI therefore sends `Emporium-Same-Origin`. A browser lets another site's pag
 header only after a CORS preflight, which the store never grants.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Mapping
 from functools import lru_cache

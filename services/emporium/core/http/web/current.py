@@ -1,7 +1,5 @@
 """The request that is being served, whether by Flask or on the event loop."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any, Final

@@ -1,7 +1,5 @@
 """Builds the response of `GET /v1/digest`, by which operators compare the states of replicas."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Final

@@ -4,8 +4,6 @@ It is shared by the app, the health port, and the worker, which responds to requ
 reach the app.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from typing import Final

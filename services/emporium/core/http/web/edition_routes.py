@@ -1,7 +1,5 @@
 """Adds an edition's routes and error format to an app."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import partial

@@ -9,8 +9,6 @@ and needs bounded memory.
 The worker's event loop sends the events (`server/dispatcher.py`), so no viewer holds a thread.
 """
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections import deque

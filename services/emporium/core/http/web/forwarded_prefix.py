@@ -4,8 +4,6 @@ The proxy strips the sub-path and names it in `X-Forwarded-Prefix`. A forged hea
 has no effect on routing, and only a plain path is accepted, so no link can lead to another host.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final

@@ -1,7 +1,5 @@
 """The request limits and access rules of one HTTP application."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import partial
 

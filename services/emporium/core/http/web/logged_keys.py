@@ -5,8 +5,6 @@ A cart's key is secret, because anyone who knows it can cancel the order. With
 route has marked the key as public.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 

@@ -1,8 +1,6 @@
 """Long polls: requests that stay open until a result or a timeout. On the event loop, they hold no
 thread."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import Final

@@ -4,8 +4,6 @@ Such a route is an ordinary entry in Flask's URL map, decorated with `async_rout
 its coroutine directly. If the request needs a thread, as HEAD does, Flask runs the same coroutine.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol

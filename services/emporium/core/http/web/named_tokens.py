@@ -1,8 +1,6 @@
 """Loads the named tokens, which each identify one holder, and reloads them if their file
 changes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

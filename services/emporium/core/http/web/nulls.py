@@ -4,8 +4,6 @@ Null is treated as absent, because many JSON encoders write unset fields that wa
 is a change of an item, where null removes a rule: see `frontend/api/routes/unset_fields.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from typing import Any
 

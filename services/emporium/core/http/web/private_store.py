@@ -1,7 +1,5 @@
 """The access rule of a private store: every route needs a token, unless it is listed here."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from flask import Response

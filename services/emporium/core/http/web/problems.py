@@ -4,8 +4,6 @@ Each document has a stable `type`, the error's own fields, and `definite`, which
 request certainly had no effect. `scope` states that `definite` does not cover earlier attempts.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ it as a retry and returns that cart. A cart's key is secret, because it authoriz
 order. The decision is therefore based on the returned order.
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     PurchaseConflict,

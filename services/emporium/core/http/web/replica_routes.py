@@ -13,8 +13,6 @@
 After a simulated crash (`fault_hooks`), only `recover` and the fault routes work.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Responses that need no Flask context."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Reads a request's idempotency key (`request_id`), and checks whether it may read an order."""
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Mapping
 

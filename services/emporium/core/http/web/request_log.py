@@ -4,8 +4,6 @@ Writing each line separately costs half as much as handling an order. The drawba
 process loses its last lines.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import logging

@@ -1,7 +1,5 @@
 """Creates a span for each request to the public port, when tracing is enabled."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from http import HTTPMethod, HTTPStatus

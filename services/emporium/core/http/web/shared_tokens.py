@@ -4,8 +4,6 @@ A shared token is the token of a whole access role, such as sell or operator. A 
 tokens only at startup, so it compares them with fingerprints saved by its previous start.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A memory-bounded cache for the results of parsing or routing a request's URL."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Final

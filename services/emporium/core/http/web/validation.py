@@ -9,8 +9,6 @@ does not allow.
 Strings need a `string` constraint for their error message to state the rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass

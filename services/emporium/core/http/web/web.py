@@ -7,8 +7,6 @@ A route accepts a query of up to 3,072 bytes and 16 parameters, and a body of up
 `max_body_bytes`.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 import math

@@ -1,7 +1,5 @@
 """The location of an archive, as settings and commands accept it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """Argument types for argparse that several commands share."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The file is in the output directory if one is set. Otherwise it is in the `csv` 
 data directory, provided that exists: `emporium catalog` and `emporium order` create it, pods don't.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -1,7 +1,5 @@
 """The file of named tokens: lines of `NAME ROLE SHA256`, blank lines and `#` comments."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

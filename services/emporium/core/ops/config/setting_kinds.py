@@ -1,7 +1,5 @@
 """Defines `Setting`, and the value types (`Kind`) that parse and validate settings."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Mapping

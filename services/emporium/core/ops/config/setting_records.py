@@ -4,8 +4,6 @@ A new setting needs a field here, a line in the Helm chart, and a run of `make d
 accepts and remembers it, unless `_SCOPES` says otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields, replace
 from fnmatch import fnmatchcase

@@ -8,8 +8,6 @@ it reads. Times are in milliseconds unless the name has another unit.
 The records are defined in `setting_records` and exported from here.
 """
 
-from __future__ import annotations
-
 import contextlib
 import difflib
 from collections.abc import Mapping

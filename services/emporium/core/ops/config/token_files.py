@@ -5,8 +5,6 @@ only the old token is valid both before and after a restart. The old token is re
 processes have restarted.
 """
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 from typing import Final

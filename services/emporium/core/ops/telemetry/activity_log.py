@@ -11,8 +11,6 @@ If the queue is full or the disk fails, lines are dropped and counted. SIGKILL c
 recent lines, whereas `close` writes them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import sys
 import threading

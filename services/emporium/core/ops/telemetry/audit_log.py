@@ -4,8 +4,6 @@ Audit lines look like log lines, but no log level or rate limit applies. Frequen
 a line each: they are added up, and each sum is written periodically as one line.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Keeps an error in a statistic, metric, trace or log from failing the work that it describes."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from contextlib import suppress

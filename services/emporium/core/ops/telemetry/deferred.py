@@ -5,8 +5,6 @@ time, other work evicts that code from the CPU's caches in between. Each observa
 several times as much as in a batch.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable
 from typing import Final

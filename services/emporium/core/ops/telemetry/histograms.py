@@ -1,7 +1,5 @@
 """Histograms that count a batch of values at once, which `prometheus_client` cannot."""
 
-from __future__ import annotations
-
 import math
 import threading
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """Replaces idempotency keys with digests in logs and traces."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from typing import Final

@@ -19,8 +19,6 @@ handler writes `LINES_A_WINDOW` lines of a kind per ten seconds. The next line i
 one line, with its line breaks escaped.
 """
 
-from __future__ import annotations
-
 import io
 import logging
 import re

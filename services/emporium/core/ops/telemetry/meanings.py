@@ -3,8 +3,6 @@
 A number that only grows is a counter and its metric ends in `_total`; all others are gauges.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 COUNTERS: Final[dict[str, str]] = {

@@ -4,8 +4,6 @@ The status fields listed in `meanings` are read at each scrape, and exported und
 (`emporium_epoch`, `emporium_commit`, ...).
 """
 
-from __future__ import annotations
-
 import resource
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Exports the problems that a frontend has diagnosed in the store as Prometheus gauges."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Protocol
 

@@ -4,8 +4,6 @@ The HTTP worker and the concurrency limiter (`RequestPermits`) update the counts
 port reports them.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import Final
 

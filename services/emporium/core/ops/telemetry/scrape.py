@@ -1,7 +1,5 @@
 """Reads the status and metrics of another process from its health port."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

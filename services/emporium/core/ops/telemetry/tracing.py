@@ -8,8 +8,6 @@ The context of a span travels as the text of a W3C `traceparent`. `logs.traced` 
 thread: then log lines have its trace id, and calls to other processes carry it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -13,8 +13,6 @@ Instead, 2 waits a quarter of a timeout for each of them, during which 0 starts 
 first timeout, silent replicas count as dead as usual, and 2 does not wait for them.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 

@@ -5,8 +5,6 @@ epoch or vote. In the vote, it collects persisted votes for a new epoch from a m
 voters. If one of those voters has a more up-to-date log, it then fetches that log (`log_sync`).
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.replication import effects as fx

@@ -11,8 +11,6 @@ the same in both logs. Otherwise it lacks entries that 2 cannot send, so it step
 campaign first.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
 from emporium.core.replication.effects import VotedFor

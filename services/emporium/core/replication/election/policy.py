@@ -6,8 +6,6 @@ function of its arguments, without a random source; a delay that looks random is
 (incarnation, epoch, attempts).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Protocol
 

@@ -16,8 +16,6 @@ leadership, so a group whose chosen leader has died returns to the replica that 
 impaired leader hands over even if it was chosen (PROTOCOL 2.6).
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ target that shuts down or is proven dead are forgotten, because a restarted repl
 healthy for a while before a failback anyway (PROTOCOL 2.4).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

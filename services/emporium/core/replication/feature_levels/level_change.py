@@ -5,8 +5,6 @@ heartbeats, so an interrupted upgrade completes by itself, and an order group th
 the ledger never gets ahead of the catalog.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication import effects as fx
 from emporium.core.replication import messages as m
 from emporium.core.replication import wire

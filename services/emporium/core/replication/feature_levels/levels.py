@@ -8,8 +8,6 @@ Above the base level, `level` is the first JSON key of a snapshot, and of the da
 state in a group's bootstrap entry).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ Skipping such data would make replicas diverge, and quarantining it would discar
 input and corruption, and stops the process before the current step has any effect.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Container, Iterable, Iterator
 from typing import Final

@@ -14,8 +14,6 @@ majorities overlap. So the order leader can always hand over to a replica that r
 leader.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterable

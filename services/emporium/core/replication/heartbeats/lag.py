@@ -3,8 +3,6 @@
 The value is only for operators and alerts; the protocol does not use it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final
 

@@ -5,8 +5,6 @@ vitals at 1,000 ms on its clock. Replica 1 echoes that time in its own next vita
 they arrived. If those reach replica 0 at 1,310 ms, the round trip took 10 ms.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The comparison is relative, so that load or a fault that affects every replica singles out none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

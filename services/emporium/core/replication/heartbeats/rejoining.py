@@ -5,8 +5,6 @@ For example, leader 0 reaches the new replica 1, but replica 2 still has its old
 reported ready, a rolling update would stop 0 next, and the remaining two could not elect a leader.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication.heartbeats.links import Links
 from emporium.core.replication.heartbeats.vital_signs import UNREACHABLE
 from emporium.core.replication.state import ReplicaState

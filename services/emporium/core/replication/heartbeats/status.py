@@ -1,7 +1,5 @@
 """Builds a replica's heartbeat and status report. Safety never depends on either."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import astuple

@@ -3,8 +3,6 @@
 Vitals decide who leads and where requests go. Safety never depends on them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.replication.wire import Int64, Record

@@ -8,8 +8,6 @@ end by writing a snapshot, which captures the state at the start of that batch. 
 last complete snapshot, and applies the entries after it again.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Final

@@ -5,8 +5,6 @@ commit, and an unknown kind might be a membership change. The state machine chec
 applies it.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

@@ -3,8 +3,6 @@
 `Core` first calls `accepts`, then becomes the sender's follower, and then passes the message on.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
 from emporium.core.replication.effects import EntriesMissed

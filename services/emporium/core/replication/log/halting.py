@@ -1,7 +1,5 @@
 """Halts a replica whose journal was rolled back or conflicts with its group (PROTOCOL 1.17)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.replication.states import InvariantError

@@ -11,8 +11,6 @@ to replay, and the majority needs it for an append of 3 entries. It stores those
 6, so the backlog shrinks while the store keeps selling.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.replication.log.replicator import IN_FLIGHT

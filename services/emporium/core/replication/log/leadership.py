@@ -3,8 +3,6 @@
 `Replicator` sends the log to the followers, and `Membership` changes the voters.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.replication import effects as fx

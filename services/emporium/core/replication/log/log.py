@@ -5,8 +5,6 @@ entry's chain hash covers all earlier entries, so two logs with the same hash at
 identical up to that index.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Changes the vote and the log, always both in memory and in the step's transaction."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ Replicas migrate independently and have compacted different prefixes of the log,
 agree on new chain hashes. A migrated entry therefore keeps its original hash.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ Appends are pipelined: `Progress.next` runs ahead of `match`, and is reset if no
 spare follower, which the majority does not need, may receive its entries in delayed batches.
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.replication import effects as fx

@@ -21,8 +21,6 @@ Invariants
 - It runs no faster than real time, except to catch up with the ceiling or another leader's stamp.
 """
 
-from __future__ import annotations
-
 from typing import Final, Protocol, runtime_checkable
 
 from emporium.core.replication.membership.voters import reached_by_majority

@@ -1,7 +1,5 @@
 """Tracks the replication progress of a leader's followers. It sends and commits nothing."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterator

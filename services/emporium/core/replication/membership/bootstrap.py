@@ -7,8 +7,6 @@ long list of items), the entry holds only its digest, so that the group id still
 Each replica then loads the data set from its own settings.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 

@@ -15,8 +15,6 @@ Only a replica that reaches a majority sends the entry. Otherwise a leftover rep
 group could draw an empty replica into a group that will never have a leader again.
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.replication import events as ev

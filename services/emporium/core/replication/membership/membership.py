@@ -17,8 +17,6 @@ replica 2. The leader still believes that 1 is alive. Without the wait, it would
 and the new set {0, 1} could neither commit nor undo it.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ restarted with them yet. An existing group admits such a replica as a learner. T
 majorities, because the log defines the voters. A group that has not formed yet admits nobody.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication import messages as m
 from emporium.core.replication.outbox import Outbox
 from emporium.core.replication.settings import GROUP_SIZES

@@ -26,8 +26,6 @@ example, each majority has two of the three unchanged voters, so the old and new
 unchanged voter.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -14,8 +14,6 @@ write visible before 508 ms, because it waits for all earlier leases (`leases.ma
 longer than the lease, because the clocks of 0 and 1 may run at different speeds.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from dataclasses import dataclass

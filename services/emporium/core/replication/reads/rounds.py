@@ -6,8 +6,6 @@ arrived. An earlier round is not enough, because another leader may have committ
 that round was echoed.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 

@@ -5,8 +5,6 @@ Processes outside the group cache its state. The manager invalidates their cache
 a leadership begins and ends, which entries were applied, and when to try to raise that index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -11,8 +11,6 @@ After a crash, the index may have keys without rows, which are ignored. The stor
 prefix without gaps, and the remaining rows are fetched again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ Disk work is counted in units. A unit is either 2 KiB of text, or one key in the
 because each key may change a different database page.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial

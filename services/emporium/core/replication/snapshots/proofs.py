@@ -10,8 +10,6 @@ because the states of a proof are ordered (UNCHECKED < MISSING < ABANDONED), and
 higher state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Annotated, Final
 

@@ -14,8 +14,6 @@ transfer writes rows long before their snapshot arrives (`incoming_rows`), and r
 stored row after a restart.
 """
 
-from __future__ import annotations
-
 import hashlib
 from abc import ABC, abstractmethod
 from bisect import bisect_right

@@ -4,8 +4,6 @@ Python stores every character of a string in the width of its widest character. 
 title would make a snapshot of 100 MB take 400 MB, so rare wide characters become JSON escapes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

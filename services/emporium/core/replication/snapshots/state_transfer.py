@@ -19,8 +19,6 @@ Committed state is the same at every replica, so any member of the group can be 
 before there is a leader.
 """
 
-from __future__ import annotations
-
 import math
 
 from emporium.core.replication import events as ev

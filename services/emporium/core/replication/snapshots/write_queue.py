@@ -5,8 +5,6 @@ the rows of the next batch collect in memory, so a higher load makes the next ba
 writes more frequent.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from itertools import chain

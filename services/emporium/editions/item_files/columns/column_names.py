@@ -1,7 +1,5 @@
 """Classifies a column's amounts (price, cost, discount and so on) by the words in its name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from itertools import islice

@@ -1,7 +1,5 @@
 """Maps the columns of a table to the fields of an item."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Recognizes the store's own exports, and keeps the cells that an import needs to detect edits."""
 
-from __future__ import annotations
-
 from emporium.core.ledger.item_export import RECORD_COLUMN, RECORD_PREFIX
 from emporium.editions.item_files.draft import ExportCells, FileCell
 from emporium.editions.item_files.drafts import CellError

@@ -4,8 +4,6 @@ No list of column names is complete, so this judges the cells too. Such a row is
 user reads or ignores the column, because the ticket would otherwise sell without its rule.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections import defaultdict

@@ -1,8 +1,6 @@
 """Finds the column of the tickets' own limits. An own limit is a capacity, but a table may list it
 beside the capacities of its rooms, as the item form does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

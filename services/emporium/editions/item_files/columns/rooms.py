@@ -1,7 +1,5 @@
 """Decides which items of a file or a store a cell may name as a used item."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from emporium.contracts.activity import InitialItem

@@ -5,8 +5,6 @@ the same names in only two ways: for a discount, and for prose under "Uses" or "
 goods have too, such as "Registration end date", are rules only for tickets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Finds the column that holds a stock, a stocktaking count, a delivery or a capacity."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Sequence

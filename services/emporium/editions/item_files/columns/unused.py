@@ -1,7 +1,5 @@
 """Builds the message that names the columns and sheets that the reader did not use."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Sequence

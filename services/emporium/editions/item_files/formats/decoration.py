@@ -1,7 +1,5 @@
 """Skips the notes and totals that people add to a table in a spreadsheet."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from decimal import Decimal

@@ -5,8 +5,6 @@ title takes the rest of the line, including commas and quotation marks. And `_ch
 know which fields were quoted, to detect a number such as 9,50 that was split into two fields.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Iterator, Sequence

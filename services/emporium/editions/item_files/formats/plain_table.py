@@ -1,7 +1,5 @@
 """Reads a plain table with one item per row, as kept in a spreadsheet."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final

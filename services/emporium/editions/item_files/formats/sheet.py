@@ -1,7 +1,5 @@
 """Parses a CSV file into a header and rows."""
 
-from __future__ import annotations
-
 import csv
 import re
 import shlex

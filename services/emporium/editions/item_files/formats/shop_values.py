@@ -1,7 +1,5 @@
 """Parses the values that Shopify's and WooCommerce's exports have in common."""
 
-from __future__ import annotations
-
 from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow

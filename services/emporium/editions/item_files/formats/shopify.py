@@ -4,8 +4,6 @@ Rows with the same handle (Shopify's URL name for a product) belong to one produ
 row has the title, type and status; each further row is a variant or an additional image.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

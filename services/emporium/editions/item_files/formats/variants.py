@@ -6,8 +6,6 @@ other as its parent. A row with options but no title belongs to the product abov
 first row is either a parent, which only describes its variants, or the first variant.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import Final

@@ -4,8 +4,6 @@ A `variable` row is the parent of `variation` rows, which name it by SKU or as `
 its categories.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

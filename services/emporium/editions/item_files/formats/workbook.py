@@ -1,7 +1,5 @@
 """Turns an .xlsx or .ods workbook into tab-separated text, with one line for each row."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -11,8 +11,6 @@ is a row, starting with row 1. If the script rejects the workbook, it prints the
 error, and exits with the status `REJECTED`.
 """
 
-from __future__ import annotations
-
 import html
 import io
 import json

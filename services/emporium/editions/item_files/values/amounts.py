@@ -5,8 +5,6 @@ comma. `1,299.00` and `9,50` have one reading each. `1,299` has two (1299 and 1.
 accepted only if the file's other numbers or the user determine the decimal mark.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from decimal import ROUND_HALF_UP, Decimal

@@ -1,7 +1,5 @@
 """Warns if a file's currency has a different number of decimal places than the store."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

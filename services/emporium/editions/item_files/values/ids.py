@@ -1,7 +1,5 @@
 """Derives item ids from the names and SKUs in a table."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import unicodedata

@@ -1,7 +1,5 @@
 """Decides, for every table format, whether a row is for sale and at what price."""
 
-from __future__ import annotations
-
 import html
 import html.entities
 import re

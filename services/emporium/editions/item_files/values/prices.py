@@ -1,7 +1,5 @@
 """Applies sale prices, discounts and surcharges to compute the price that a customer pays."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from decimal import ROUND_HALF_UP, Decimal

@@ -1,7 +1,5 @@
 """Parses the stock or capacity of a row."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

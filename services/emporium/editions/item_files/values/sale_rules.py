@@ -1,7 +1,5 @@
 """Parses the optional columns `on_sale` and `limit_per_customer`."""
 
-from __future__ import annotations
-
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE
 from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.formats.shop_values import is_published

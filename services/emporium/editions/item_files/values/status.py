@@ -1,7 +1,5 @@
 """Finds and interprets the columns that say whether a product is for sale or sold out."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Parses the start and end of a sale, as people and spreadsheets write times."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo

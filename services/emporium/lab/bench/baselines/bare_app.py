@@ -6,8 +6,6 @@ store's roles: one worker, the same number of threads and the same keep-alive. I
 the cost of Flask and gunicorn on this machine.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Any

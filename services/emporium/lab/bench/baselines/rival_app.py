@@ -5,8 +5,6 @@ options as the store's roles. An item lookup reads from Redis, and from the data
 purchase is one transaction, with a unique constraint on the client's idempotency key.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import os

@@ -5,8 +5,6 @@ primary responds once a standby also has the purchase on disk. Redis caches the 
 installed on the machine, and `emporium bench rivals` names any missing packages.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import shutil

@@ -3,8 +3,6 @@
 It implements only the requests of `wrk_workloads` and `_cloud_sale`, and does not validate them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import json

@@ -4,8 +4,6 @@ The baseline has three nodes with quorum commit, behind asyncpg and uvicorn. The
 store per cache mode run at the same time, and wrk loads them in turns.
 """
 
-from __future__ import annotations
-
 import secrets
 import tempfile
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 An operation is an order, or a read in the read scenario. A hold and its confirmation are one order.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Runs `tuned_app`, the HTTP application of the tuned PostgreSQL baseline, under uvicorn."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

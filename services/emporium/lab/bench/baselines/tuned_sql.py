@@ -7,8 +7,6 @@ The baseline stores less than Emporium does, so that the comparison errs in Post
 there are no prices, a cart is a single row, and no index or job exists to expire holds.
 """
 
-from __future__ import annotations
-
 from emporium.lab.bench.wrk_workloads import ITEM_COUNT, STOCK
 
 SCHEMA = f"""

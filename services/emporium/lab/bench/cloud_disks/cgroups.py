@@ -5,8 +5,6 @@ child of the root. The caller's group cannot be its parent, because v2 allows on
 contain processes and enable controllers for its children.
 """
 
-from __future__ import annotations
-
 import errno
 import time
 from pathlib import Path

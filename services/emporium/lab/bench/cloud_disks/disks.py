@@ -11,8 +11,6 @@ each sync. Whatever this machine cannot simulate is left out and named in `Limit
 The caller stops its processes before the block ends.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -3,8 +3,6 @@
 The arguments are the number of requests, followed by the directions (`write`, `read`).
 """
 
-from __future__ import annotations
-
 import json
 import mmap
 import os

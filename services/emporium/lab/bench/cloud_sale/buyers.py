@@ -3,8 +3,6 @@
 A checkout holds tickets for a new customer and confirms them, without retries.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections import Counter

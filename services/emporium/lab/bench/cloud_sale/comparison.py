@@ -3,8 +3,6 @@
 Every run therefore starts with the same number of orders, and no idle system uses CPU time.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterator

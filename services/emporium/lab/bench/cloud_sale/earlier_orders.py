@@ -4,8 +4,6 @@ Only the first order goes through the catalog's state machine. The others are mo
 ledger row. That is several times as fast as placing every order, and keeps none of them in memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Final

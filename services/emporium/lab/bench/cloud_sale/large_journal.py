@@ -4,8 +4,6 @@ Disk reads are throttled as well as writes. Each group has one replica, whose pa
 the start.
 """
 
-from __future__ import annotations
-
 import tempfile
 from contextlib import ExitStack
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The results of the sale benchmark: figures per run, medians, and ratios between the systems."""
 
-from __future__ import annotations
-
 import statistics
 from dataclasses import asdict, dataclass
 from typing import Any, Final

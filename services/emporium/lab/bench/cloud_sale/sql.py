@@ -10,8 +10,6 @@ and no index or job expires holds. A confirmation thus changes no indexed column
 (HOT) update.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.lab.bench.cloud_sale.workload import (

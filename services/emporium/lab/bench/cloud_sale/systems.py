@@ -1,7 +1,5 @@
 """Starts a store or PostgreSQL for the sale, with a volume for each replica."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """The parameters of the sale benchmark: items, quantities, rates and durations."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

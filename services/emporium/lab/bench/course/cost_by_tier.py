@@ -7,8 +7,6 @@ requests use the bookstore's routes, and the time per tier (frontend, cache, ord
 from the `Server-Timing` response header.
 """
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections.abc import Callable, Mapping, Sequence

@@ -7,8 +7,6 @@ first store's order replicas are killed and restarted while customers buy. Custo
 retry notice every failure that the store does not mask.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import time

@@ -7,8 +7,6 @@ purchase, from just before the fault until the store sells again under a new lea
 recover before the next fault.
 """
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import time

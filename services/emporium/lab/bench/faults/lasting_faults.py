@@ -1,7 +1,5 @@
 """Measures throughput and elections under persistent faults, and on an overloaded machine."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Measures what the archive costs a busy store, and how long checks and restores take."""
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 import subprocess

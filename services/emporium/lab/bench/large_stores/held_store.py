@@ -3,8 +3,6 @@
 As after a restore from a backup, each replica gets a snapshot and the ledger rows, but no log.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 

@@ -4,8 +4,6 @@ The items come from a file at the first start, from `emporium import`, or from a
 which every item has an open hold. Orders choose their item at random.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

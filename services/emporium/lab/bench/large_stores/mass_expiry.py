@@ -1,7 +1,5 @@
 """Measures how soon the stock returns when very many holds expire together, while sales go on."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from dataclasses import replace

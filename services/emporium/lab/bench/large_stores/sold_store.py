@@ -5,8 +5,6 @@ valid hash chain, and are the same in both groups. The table of sales is therefo
 copied for each replica.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace

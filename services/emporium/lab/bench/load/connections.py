@@ -1,7 +1,5 @@
 """Measures a frontend's throughput with thousands of connections that ignore `Retry-After`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from statistics import median

@@ -1,7 +1,5 @@
 """Compares HTTPS with HTTP on one frontend, and measures its memory at the connection limit."""
 
-from __future__ import annotations
-
 import subprocess
 import tempfile
 from collections.abc import Iterator

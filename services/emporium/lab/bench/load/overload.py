@@ -4,8 +4,6 @@ Each round measures every client count on the same store, so that background noi
 them. The goodput (successful purchases per second) of each point is compared with the peak.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable
 from dataclasses import asdict, dataclass

@@ -6,8 +6,6 @@ All systems of a comparison run at the same time and are measured in turn, round
 round gives one ratio per system; the figure is their median, with the range.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any

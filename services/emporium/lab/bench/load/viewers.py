@@ -3,8 +3,6 @@
 Each viewer is a socket that reads the stream as the web UI does. The store has no other load.
 """
 
-from __future__ import annotations
-
 import contextlib
 import selectors
 import socket

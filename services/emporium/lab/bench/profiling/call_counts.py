@@ -3,8 +3,6 @@
 Call counts reveal performance changes that are too small to show in timings.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

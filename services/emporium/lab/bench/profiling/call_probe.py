@@ -4,8 +4,6 @@ A copy of this file named `sitecustomize` runs in every process of a store. That
 code of any git commit, so this module imports nothing from `emporium`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

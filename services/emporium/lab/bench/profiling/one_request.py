@@ -5,8 +5,6 @@ request does more work, so its relative overhead is smaller. Rounds with and wit
 alternate.
 """
 
-from __future__ import annotations
-
 import statistics
 import time
 from typing import TYPE_CHECKING, Any, Final

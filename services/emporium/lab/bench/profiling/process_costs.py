@@ -6,8 +6,6 @@ by a process's main loop. Steps, events and syncs come from the processes' metri
 from Linux's /proc.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

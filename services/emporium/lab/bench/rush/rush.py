@@ -1,7 +1,5 @@
 """The rush benchmark: many buyers compete for few tickets while the catalog leader is killed."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter, defaultdict

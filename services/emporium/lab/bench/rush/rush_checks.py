@@ -1,7 +1,5 @@
 """The checks of `emporium bench rush`, which compare buyers' responses with the store's state."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

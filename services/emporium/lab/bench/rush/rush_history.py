@@ -4,8 +4,6 @@ The buyers' requests and responses are converted into a history for `lab.checker
 compares them with the store's event feed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from emporium.admin.inspect.findings import Finding

@@ -9,8 +9,6 @@ and replica 1 is the preferred successor but lacks the last entries. Replica 1 l
 replica 2 wins the next one, and replica 2 then transfers the leadership to replica 1.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 import time

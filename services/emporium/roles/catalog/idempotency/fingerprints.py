@@ -5,8 +5,6 @@ still has the same fingerprint. A stored rejection therefore cannot identify the
 its position. It stores the rank of the line's item among the cart's sorted item ids instead.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from emporium.core.contracts.messages.catalog_requests import BUY, ChangeItem, TakeStock

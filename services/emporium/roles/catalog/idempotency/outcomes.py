@@ -6,8 +6,6 @@ stored here gets `Overloaded`, and its key stays unused. Customers cannot fill t
 rejected orders are stored in `Refusals`.
 """
 
-from __future__ import annotations
-
 import json
 from collections import OrderedDict
 from collections.abc import Container, Iterable, Sequence

@@ -7,8 +7,6 @@ must have finished or timed out. Memory then depends on the rate of rejections i
 number.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages.housekeeping import LimitRejections

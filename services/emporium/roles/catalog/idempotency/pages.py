@@ -4,8 +4,6 @@ A page ends at a multiple of PAGE_RECORDS, counted from the first record ever ad
 snapshots, only the pages at both ends of a table change. The others are already on disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Sequence
 from typing import Final
 

@@ -14,8 +14,6 @@ identifies the used item that caused the rejection, such as a ticket's full hall
 reason byte tell which fields are present.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import itertools

@@ -1,7 +1,5 @@
 """The cache entries that a change of items invalidates (PROTOCOL 4.3)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from itertools import filterfalse

@@ -24,8 +24,6 @@ Here `occupied` counts the units of H that held and confirmed orders need. At mo
 and `H.uncounted_units` is above 0.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final

@@ -6,8 +6,6 @@ block by block, and a summary is reused until one of its items is edited or one 
 starts or ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Generator, Sequence
 from heapq import merge, nsmallest
 from itertools import chain, islice

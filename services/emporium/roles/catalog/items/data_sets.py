@@ -1,7 +1,5 @@
 """Encodes and validates the data set: the initial items and options of a new catalog."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

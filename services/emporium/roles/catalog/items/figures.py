@@ -1,7 +1,5 @@
 """Computes the sales figures and the revision of an item, for the staff's reports."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.catalog_requests import ItemMissing
 from emporium.core.contracts.messages.reports import FiguresReport, ItemFigures, OccupancyReport
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES

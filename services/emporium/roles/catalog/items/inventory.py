@@ -5,8 +5,6 @@ stock = initial + restocked + sold_back - bought >= 0
 0 <= held <= bought: `bought` counts the units of held and confirmed orders.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sys
 from bisect import bisect_left, insort

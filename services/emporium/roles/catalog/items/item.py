@@ -1,7 +1,5 @@
 """An item in the catalog's memory."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import Any, Final
 

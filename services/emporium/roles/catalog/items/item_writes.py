@@ -1,7 +1,5 @@
 """Creates and edits items, and records the changes as ledger events (PROTOCOL 6.6)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ and the application of the command. The command therefore carries only the thres
 stock, and `apply` selects the items.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The normalized text is kept in blocks with one line per item, so that `str` meth
 A block that lacks one of the words is skipped without being split.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterator

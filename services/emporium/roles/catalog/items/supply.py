@@ -1,7 +1,5 @@
 """Validates and applies edits of an item's stock or capacity."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 
 from msgspec.structs import replace

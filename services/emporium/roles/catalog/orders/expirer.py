@@ -1,7 +1,5 @@
 """Proposes the expiry of holds at the catalog's leader (PROTOCOL 6.3)."""
 
-from __future__ import annotations
-
 import math
 from typing import Final
 

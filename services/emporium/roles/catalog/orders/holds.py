@@ -7,8 +7,6 @@ into pages by order number. Each page is a section of the snapshot and is named 
 new snapshot rewrites only the pages that changed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ No timer is involved. While an entry is being committed, later commands wait and
 entry, so a lone command is proposed in the step that receives it (PROTOCOL 6.7).
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Generator, Sequence

@@ -4,8 +4,6 @@ Each transition of `contracts/rules/transitions.py` is one ledger record. Small 
 together share a record. Every `stamp` here is in cluster time.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Callable, Iterable
 from functools import lru_cache

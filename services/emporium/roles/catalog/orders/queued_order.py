@@ -1,7 +1,5 @@
 """An order command between its arrival at the catalog's leader and its outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from msgspec import Struct

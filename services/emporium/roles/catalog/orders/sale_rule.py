@@ -1,7 +1,5 @@
 """Computes the units that a cart needs, and checks the cart (PROTOCOL 6.2, 6.8 to 6.10, 6.14)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct

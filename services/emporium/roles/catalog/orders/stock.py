@@ -1,7 +1,5 @@
 """Applies an order's event to the stock and the open holds."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.events import OrderChange, _ExpiredBatch
 from emporium.core.contracts.rules.transitions import stock_effect
 from emporium.roles.catalog.items.inventory import Inventory

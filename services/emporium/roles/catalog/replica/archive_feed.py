@@ -4,8 +4,6 @@ The lag is measured by the leader instead of an archiver, so that the metric kee
 every archiver is dead.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

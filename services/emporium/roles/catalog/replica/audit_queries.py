@@ -1,7 +1,5 @@
 """The catalog's responses to audits and exports, from this replica's applied state."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages import audit_requests as audit

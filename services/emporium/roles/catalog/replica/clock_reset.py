@@ -1,7 +1,5 @@
 """Sets cluster time to the voters' wall clocks, on request or automatically (PROTOCOL 3.3)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Generator
 from typing import Any, Final

@@ -3,8 +3,6 @@
 Replicas must repeat the decisions of the release that logged a command, so none of this can change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 

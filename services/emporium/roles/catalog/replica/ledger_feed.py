@@ -6,8 +6,6 @@ sends the newly visible rows in batches. If a message is lost, the subscriber se
 its subscription after a while, and gets the rows from its position on.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from emporium.core.contracts.messages.catalog_requests import FollowLedger, LedgerPart

@@ -9,8 +9,6 @@ stop if the catalog's ledger lacks that row. That evidence is not stored, becaus
 registers again with every new catalog leader.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Encodes and loads catalog snapshots, which contain the whole state except the ledger's rows."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from typing import Any, Protocol
 

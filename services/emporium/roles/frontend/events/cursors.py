@@ -3,8 +3,6 @@
 They depend only on the ledger, so they are valid at every frontend.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from emporium.core.ops import errors

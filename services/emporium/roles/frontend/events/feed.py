@@ -1,7 +1,5 @@
 """Serves a request for events, at once or as a long poll."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.shop_requests import FeedPage
 from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.http.web.long_polls import LongPoll

@@ -3,8 +3,6 @@
 Class names and docstrings are published in the OpenAPI document.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 from typing import Annotated, Final, Literal

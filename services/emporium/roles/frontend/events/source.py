@@ -1,7 +1,5 @@
 """Reads the event feed from the order group."""
 
-from __future__ import annotations
-
 import contextlib
 
 from emporium.core.contracts.messages.reports import ListOrdersAt, OrdersAt

@@ -5,8 +5,6 @@ That response is only a hint, because the replica may be stale. The round theref
 linearizable read, which all polls at the same cursor share. Without polls, nothing is sent.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import defaultdict
 from typing import Final

@@ -1,7 +1,5 @@
 """The audit: compares each group's replicas with each other, and the stock with the orders."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace

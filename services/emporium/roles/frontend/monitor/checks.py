@@ -9,8 +9,6 @@ Orders are read incrementally. The keys of the last `KEPT` acknowledged purchase
 `KEPT` orders are kept in memory.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import threading

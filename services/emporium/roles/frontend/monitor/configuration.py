@@ -1,8 +1,6 @@
 """Detects configuration problems: a voter set that does not match a group's running replicas, and
 token or certificate files that a process cannot reload."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -5,8 +5,6 @@ partitions (`cut`), delays and slow disks themselves at a frontend's request, so
 everywhere. On Kubernetes, the web UI shows the `kubectl` command that kills a pod.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ A checkpoint is a digest of a replica's state at a log index. Unlike the audit (
 check transfers no items, works under any load, and needs no leader.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections import defaultdict
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Replicas report their own link and disk faults, and the gauges that warn of a fu
 step. Under `emporium up`, the supervisor reports which processes are dead or paused.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Determines whether orders can succeed through this frontend, and lists the store's problems."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -9,8 +9,6 @@ baseline (`known`), and does not count as a change.
 This module does no I/O. Times are passed in as Unix time in ms, and callers hold a lock.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Latency histograms that can be summed across frontends. Bucket bounds grow by 10% each."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Mapping

@@ -4,8 +4,6 @@
 second, and immediately after a change of the cluster view.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable

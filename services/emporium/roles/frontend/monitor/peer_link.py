@@ -1,7 +1,5 @@
 """The streams between the frontends of a store, over their internal ports."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from msgspec.structs import astuple

@@ -4,8 +4,6 @@ The *historian* is the longest-running frontend, which maintains the history of 
 (`history.py`).
 """
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ UI, the reads that still work, or the store's error responses. A frontend that k
 group therefore becomes unready only if the fault may be its own.
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.frontend_reports import FrontendReport
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.net import absences

@@ -1,7 +1,5 @@
 """Combines a frontend's information about each replica into a row of `/v1/cluster`."""
 
-from __future__ import annotations
-
 from emporium.roles.frontend.monitor.divergence import Divergence
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
 from emporium.roles.frontend.routing.cluster_client import ClusterClient

@@ -6,8 +6,6 @@ but the last decision before a pause and the first after it are always kept. The
 frontends have in common are therefore measured exactly.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import defaultdict
 from collections.abc import Callable

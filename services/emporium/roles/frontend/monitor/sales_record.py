@@ -6,8 +6,6 @@ accepted or rejected a purchase. It is found when the second of its end is close
 All frontends sum the same reports, so they show the same figures. This module does no I/O.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A thread long-polls the supervisor's state: the dead and paused processes, the a
 them, and the simulated load. A store without a supervisor does not use this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ Applying some levels requires totals over all existing orders. The catalog repli
 count those orders in advance, one page at a time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The activity log of a frontend's own cache: hits, misses and invalidations of items."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from emporium.contracts.activity import CacheRead, CopyInvalidated

@@ -6,8 +6,6 @@ process keeps its connections open, so calls to it would otherwise occupy every 
 deadlines.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import Protocol

@@ -4,8 +4,6 @@
 `CacheServer` the separate cache processes of mode `server`. "Copy" in a name means a cache entry.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable
 from dataclasses import dataclass, field

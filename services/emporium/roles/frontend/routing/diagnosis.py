@@ -4,8 +4,6 @@ Vitals are a process's periodic report about its links and disk. A link counts a
 both of its ends are known to run. Otherwise one dead replica would appear as several broken links.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

@@ -6,8 +6,6 @@ heartbeat, or a replica's LevelTooLow response, proves nothing: the order group 
 than the catalog, and a restarted replica passes through old levels while it replays its log.
 """
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.catalog_requests import AskLedgerLength
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.contracts.messages.shop_requests import SearchItems

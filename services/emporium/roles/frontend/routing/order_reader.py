@@ -6,8 +6,6 @@ unknown. The fields of a `Sale` never change, so an order replica can serve it e
 catalog has no majority.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 from typing import Final

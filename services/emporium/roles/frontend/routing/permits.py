@@ -6,8 +6,6 @@ can queue for a permit only before its first call, because queueing restarts its
 released its permit between calls, a busy frontend would reject the second call every time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from typing import Final

@@ -6,8 +6,6 @@ that an operator has chosen takes precedence. This module only reads the cluster
 the nominee still needs the votes of a majority.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from emporium.core.replication.messages import Nominate

@@ -10,8 +10,6 @@ that, the client gets OutcomeUnknown with the key if any attempt may have succee
 definite error, which means that the request had no effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import cast

@@ -6,8 +6,6 @@ after a timeout only once. A list query is never retried after a timeout: it may
 is expensive, and would then slow down every replica.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Like the `ClusterView` that owns it, this code does no I/O. It uses the replicas
 periodic reports about links and disks.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable
 

@@ -6,8 +6,6 @@ from the leader. It asks the leader again if that reading is old, or close to th
 end.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A `ClusterClient` that records spans, used when tracing is enabled."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from emporium.core.ops.telemetry import logs

@@ -3,8 +3,6 @@
 It uses no clock, threads or network, so the simulation runs the same code as the frontend.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from emporium.core.contracts.health.leaders import NO_REPLICA

@@ -20,8 +20,6 @@ The view numbers its changes from 1 and keeps the last 256. Their kinds are:
 - `route`: the leader is unchanged, but requests for it are now sent to the replica.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

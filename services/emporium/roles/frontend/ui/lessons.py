@@ -5,8 +5,6 @@ live store (`lab/lessons/player.py`). Their numbers and names match `emporium sc
 checks the same faults more strictly.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

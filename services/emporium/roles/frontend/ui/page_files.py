@@ -5,8 +5,6 @@ content security policy allows only what this frontend serves: no inline scripts
 connections except to the store's frontends.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 from collections.abc import Iterable, Iterator

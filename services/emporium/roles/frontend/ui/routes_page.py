@@ -1,7 +1,5 @@
 """Serves the web UI at `/`, and its static files under `/page/`."""
 
-from __future__ import annotations
-
 import re
 from http import HTTPStatus
 from typing import Literal

@@ -1,7 +1,5 @@
 """The options of the commands that run a single service."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -1,7 +1,5 @@
 """A design's name starts the store of its number."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import replace
 

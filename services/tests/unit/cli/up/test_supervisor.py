@@ -1,7 +1,5 @@
 """What the supervisor reports, and when it restarts a process."""
 
-from __future__ import annotations
-
 import io
 import signal
 import subprocess

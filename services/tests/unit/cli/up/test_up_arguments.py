@@ -1,7 +1,5 @@
 """The plan of a store: its processes and their ports."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A feed: what its viewers get, and when their places are free again."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.http.web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed

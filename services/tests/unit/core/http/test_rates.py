@@ -1,7 +1,5 @@
 """How many purchases a minute one client may ask for."""
 
-from __future__ import annotations
-
 from emporium.core.http.overload.rates import KEY, PurchaseRate
 from emporium.core.ops.clock import ManualClock
 

@@ -1,7 +1,5 @@
 """Places for those who wait for other processes, and what the public port says of itself."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.http.overload.request_queue import (

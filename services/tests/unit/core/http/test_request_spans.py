@@ -1,7 +1,5 @@
 """The span of a request to the public port has the names that viewers of traces know."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

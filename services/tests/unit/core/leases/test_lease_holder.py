@@ -1,7 +1,5 @@
 """The lease holder: sessions, leases, minimum indexes, cache fills and invalidations."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE

@@ -1,8 +1,6 @@
 """Edge cases of the lease holder: unexpected offers and grants, the moment of expiry, minimum
 indexes and counters."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE, group_of

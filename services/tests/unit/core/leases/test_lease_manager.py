@@ -1,7 +1,5 @@
 """The leader's lease manager: bounds on its state, and invalidation at proposal time."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.leases.manager import MOST_HOLDERS

@@ -1,7 +1,5 @@
 """How long a lease delays the visibility of a write (PROTOCOL 4.2 to 4.4)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS

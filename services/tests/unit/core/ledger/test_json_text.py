@@ -1,7 +1,5 @@
 """JSON text under hashes: it never changes, whoever writes it."""
 
-from __future__ import annotations
-
 import json
 import sys
 

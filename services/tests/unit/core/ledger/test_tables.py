@@ -1,7 +1,5 @@
 """The files that people compare: what is in them, and when they are written."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

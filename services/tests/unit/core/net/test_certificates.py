@@ -1,7 +1,5 @@
 """TLS on the internal port: which certificates are accepted, and how they are replaced."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import ssl

@@ -1,8 +1,6 @@
 """Calls through a connection manager: each ends exactly once, and a failure says whether it is
 definite."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

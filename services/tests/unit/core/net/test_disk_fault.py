@@ -1,7 +1,5 @@
 """A replica's disk delay: its entry in the fault table, and its records on the wire."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

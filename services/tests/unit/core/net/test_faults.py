@@ -1,7 +1,5 @@
 """Fault injection at the sender: each rule affects only its own direction."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.net.faults import FaultRule, FaultTable

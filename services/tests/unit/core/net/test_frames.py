@@ -1,7 +1,5 @@
 """Frames and handshakes under tampering, corruption and version differences."""
 
-from __future__ import annotations
-
 import hmac
 import json
 import struct

@@ -1,7 +1,5 @@
 """Requests and responses for one peer share a frame from message version 7 on."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import cast
 

@@ -1,7 +1,5 @@
 """The core and the driver of several replicas in one process, over the in-memory transport."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

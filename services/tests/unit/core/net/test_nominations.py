@@ -1,7 +1,5 @@
 """The transport delivers a frontend's nomination directly to the core, not to a service."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.net.connection_manager import ConnectionManager

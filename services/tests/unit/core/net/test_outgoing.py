@@ -1,7 +1,5 @@
 """A message that cannot be sent is counted and logged, and its caller gets an error."""
 
-from __future__ import annotations
-
 import io
 import logging
 from typing import Any

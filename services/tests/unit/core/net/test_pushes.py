@@ -1,7 +1,5 @@
 """Pushes are one-way messages between two groups, sent over the stream that either has opened."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Unauthenticated connections to the internal port cannot block peers, whatever they send."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

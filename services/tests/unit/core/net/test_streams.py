@@ -1,7 +1,5 @@
 """Streams on loopback: authentication, version negotiation, faults and non-blocking sends."""
 
-from __future__ import annotations
-
 import re
 import socket
 import struct

@@ -1,7 +1,5 @@
 """The injected delay of journal writes."""
 
-from __future__ import annotations
-
 from emporium.core.net.faults import FaultTable
 from emporium.core.node.disk_delay import DelayedJournal
 from emporium.core.ops.clock import ManualClock

@@ -1,7 +1,5 @@
 """The driver: applies effects in order, never waits, answers everybody, and dies loudly."""
 
-from __future__ import annotations
-
 import math
 import threading
 

@@ -1,7 +1,5 @@
 """A replica that began without rows turns out to lack many: when it begins anew, with a copy."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

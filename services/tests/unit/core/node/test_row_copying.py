@@ -1,7 +1,5 @@
 """Whose rows a replica without a journal copies, and what it does when one of them falls silent."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A simulated slow store: who waits, how long, and who doesn't."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.catalog_requests import QueryItem
 from emporium.core.contracts.messages.failures import Overloaded

@@ -1,7 +1,5 @@
 """Spans at the edges: what never ends by itself, what is sent on, and what isn't traced."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

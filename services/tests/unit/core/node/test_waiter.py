@@ -1,7 +1,5 @@
 """A request's thread waits for one answer, whoever gives it."""
 
-from __future__ import annotations
-
 import threading
 
 from emporium.core.node.replica import Waiter

@@ -1,7 +1,5 @@
 """The activity log."""
 
-from __future__ import annotations
-
 import io
 import threading
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The clocks."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.ops.clock import SYSTEM, Clock, ManualClock

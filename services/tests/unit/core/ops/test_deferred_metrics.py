@@ -1,7 +1,5 @@
 """Metric updates are applied in batches, and before every scrape."""
 
-from __future__ import annotations
-
 import pytest
 from prometheus_client import Histogram
 

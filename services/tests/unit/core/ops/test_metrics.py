@@ -1,7 +1,5 @@
 """Metrics and the health port."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import socket

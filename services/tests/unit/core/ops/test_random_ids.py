@@ -1,7 +1,5 @@
 """New request ids: unique, by the standard, and next to each other in an index."""
 
-from __future__ import annotations
-
 import time
 import uuid
 

@@ -1,7 +1,5 @@
 """Settings: what is read, worked out and refused."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A thread that does one thing again and again."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

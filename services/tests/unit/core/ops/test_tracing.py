@@ -1,7 +1,5 @@
 """Traces are off unless the standard variables name a collector."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,8 +1,6 @@
 """Runs the core against the scenario files in `scripts/`. `REWRITE=1` writes the actual traces into
 the files; review the diff afterwards."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

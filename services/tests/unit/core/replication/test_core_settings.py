@@ -1,7 +1,5 @@
 """Validation of the core's settings, and the core's behavior at their limits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,8 +1,6 @@
 """Behavior that needs several replicas and a network: reads, failback, failure detection and log
 repair."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.in_memory.core_script import Group

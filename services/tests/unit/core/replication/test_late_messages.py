@@ -1,8 +1,6 @@
 """How a replica handles messages from older and newer epochs, and logs that differ from its own
 (PROTOCOL 1.1 to 1.9). Also covers which events need an immediate step."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

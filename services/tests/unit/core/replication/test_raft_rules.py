@@ -1,7 +1,5 @@
 """One test for each rule of the Raft paper, in mode `raft` (docs/internals/protocols.md)."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

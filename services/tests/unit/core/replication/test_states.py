@@ -1,7 +1,5 @@
 """The table of replica states and transitions, and its enforcement by the core."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from collections.abc import Container

@@ -1,7 +1,5 @@
 """Records survive encoding and decoding, and malformed text raises `WireError`."""
 
-from __future__ import annotations
-
 import json
 import types
 import typing

@@ -1,7 +1,5 @@
 """The bulk lookup of new keys agrees with the lookup of a single key."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A backup begins a new group, or says why it can't; a journal can be checked from outside."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

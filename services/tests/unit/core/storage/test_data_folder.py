@@ -1,7 +1,5 @@
 """A data folder has one user at a time, and a start that is cut short anywhere can be repeated."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -1,7 +1,5 @@
 """The disk work of each step, counted at SQLite's file interface, and power cuts between steps."""
 
-from __future__ import annotations
-
 import shutil
 from collections import Counter, defaultdict
 from contextlib import closing

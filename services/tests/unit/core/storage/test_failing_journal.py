@@ -1,7 +1,5 @@
 """The simulated failure of a disk: once, at one order, as a real failure."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

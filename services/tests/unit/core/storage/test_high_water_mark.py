@@ -1,7 +1,5 @@
 """The high-water mark says how far a journal has been, and accuses none wrongly (PROTOCOL 1.7)."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The journal keeps what it said it has, or says that it doesn't (PROTOCOL 1.7)."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterator
 from pathlib import Path

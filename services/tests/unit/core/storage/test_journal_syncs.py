@@ -1,7 +1,5 @@
 """A transaction of the journal is on the disk when `write` returns: counted, not believed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

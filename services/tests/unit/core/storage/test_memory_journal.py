@@ -1,7 +1,5 @@
 """The twin in memory can lose and break what a disk can, and is found out by the same rules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

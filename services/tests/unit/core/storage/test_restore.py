@@ -1,7 +1,5 @@
 """A placed backup begins a new group at the next start, which is as quick as any other."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from dataclasses import replace

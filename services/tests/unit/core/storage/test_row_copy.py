@@ -1,7 +1,5 @@
 """Copies of a table's rows, from one file to another."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the disk has changed in the table of a state's rows is found when it is read."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The arithmetic of measurements, and the document and plots made of it."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The texts and plots of `emporium sweep`, from invented figures."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

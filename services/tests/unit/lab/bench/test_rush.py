@@ -1,7 +1,5 @@
 """The rush's checks detect each kind of wrong outcome, and its buyers retry like good clients."""
 
-from __future__ import annotations
-
 import io
 import json
 from dataclasses import replace

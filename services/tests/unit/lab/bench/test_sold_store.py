@@ -1,7 +1,5 @@
 """The generated store of `emporium bench` is one that its replicas would have written."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from emporium.admin.backup.pods import starting_states

@@ -1,7 +1,5 @@
 """The checks of conservation pass for correct data, and each finds its own violation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

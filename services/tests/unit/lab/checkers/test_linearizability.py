@@ -1,7 +1,5 @@
 """The history checker agrees with brute force, is fast, and shows the shortest bad part."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from functools import cache

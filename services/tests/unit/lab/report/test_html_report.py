@@ -1,7 +1,5 @@
 """The report as one HTML file: it has everything, needs nothing, and texts stay texts."""
 
-from __future__ import annotations
-
 import re
 from html.parser import HTMLParser
 from types import SimpleNamespace

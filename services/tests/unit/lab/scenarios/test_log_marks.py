@@ -1,7 +1,5 @@
 """Marks in activity logs that are read late, on a fake store."""
 
-from __future__ import annotations
-
 import dataclasses
 import threading
 from collections import Counter

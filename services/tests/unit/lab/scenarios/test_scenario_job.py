@@ -1,7 +1,5 @@
 """The scenario job's choice of scenarios and its exit code, on a fake store."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import json

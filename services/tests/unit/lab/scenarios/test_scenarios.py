@@ -1,7 +1,5 @@
 """The scenarios pass on a correct fake store, and fail on one that breaks a promise."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from pathlib import Path

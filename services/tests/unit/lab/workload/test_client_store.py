@@ -1,7 +1,5 @@
 """The client of the store: when the outcome of a purchase is known, and what a retry does."""
 
-from __future__ import annotations
-
 import json
 import socket
 import threading

@@ -1,7 +1,5 @@
 """The customers that the chart's job runs, against a fake shop."""
 
-from __future__ import annotations
-
 import json
 import signal
 import threading

@@ -1,7 +1,5 @@
 """The customers of `emporium client`: they speak to every edition and notice what goes wrong."""
 
-from __future__ import annotations
-
 import io
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The background load: how it measures the time without a purchase."""
 
-from __future__ import annotations
-
 import types
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The figures of overload and of costs by process."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A cache with a real lease holder: its responses to frontends, and its HTTP routes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The cache service: its responses to frontends, and its lines in the activity log."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

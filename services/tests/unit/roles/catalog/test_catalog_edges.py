@@ -1,7 +1,5 @@
 """Edge cases of the catalog: digests, paging, limits, cluster time and order group registration."""
 
-from __future__ import annotations
-
 import json
 from unittest.mock import ANY
 

@@ -1,7 +1,5 @@
 """The HTTP routes of a catalog replica."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

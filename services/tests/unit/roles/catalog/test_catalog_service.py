@@ -1,7 +1,5 @@
 """The catalog service: its responses to writes and reads, and the ledger stream."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 from typing import Any

@@ -1,7 +1,5 @@
 """The catalog's state machine: the effect of each committed command."""
 
-from __future__ import annotations
-
 import json
 import random
 from typing import Any

@@ -1,7 +1,5 @@
 """Frontends that keep one history together: one of them starts, another dies, all show the same."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.contracts.messages.frontend_reports import FrontendReport, ShowHistory

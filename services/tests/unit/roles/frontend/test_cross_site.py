@@ -1,7 +1,5 @@
 """What a page of another site must not do, at every role; and programs go on as ever."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 

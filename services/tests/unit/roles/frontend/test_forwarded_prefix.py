@@ -1,7 +1,5 @@
 """`X-Forwarded-Prefix` puts a proxy's sub-path into links; `tests/browser` uses a real nginx."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.in_memory.frontend import Frontend

@@ -1,7 +1,5 @@
 """Whom a frontend serves: private orders, the purchase rate, and while it is being stopped."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What a frontend does when replicas can't: other replicas, later, or an honest answer."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The streams between frontends, of which an autoscaler starts and stops some."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.net import connector

@@ -1,7 +1,5 @@
 """The page and its files as the frontend serves them; `tests/browser` runs them in a browser."""
 
-from __future__ import annotations
-
 import gzip
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Which replica a frontend nominates (PROTOCOL 2.5)."""
 
-from __future__ import annotations
-
 from emporium.core.replication.messages import Nominate
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.picker import Picker

@@ -1,7 +1,5 @@
 """What one frontend measures, and what all of them together know of the store's sales."""
 
-from __future__ import annotations
-
 import contextlib
 
 import pytest

@@ -1,7 +1,5 @@
 """A stopping frontend retries its requests for as long as it is connected to any replica."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.ops import errors

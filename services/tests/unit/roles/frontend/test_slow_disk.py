@@ -1,7 +1,5 @@
 """The action `slow-disk` of a frontend, and how the frontend shows the fault."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A simulated store delay is not reported as write downtime."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.roles.frontend.routing.cluster_client import ClusterClient

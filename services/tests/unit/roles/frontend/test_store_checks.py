@@ -1,7 +1,5 @@
 """The checks of the promises find each planted fault, and a sound store has none."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """A write's tries: whom they go to, and what may be told of them in the end (PROTOCOL 3.5)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.contracts.health.leaders import NO_REPLICA

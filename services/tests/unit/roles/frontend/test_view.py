@@ -1,7 +1,5 @@
 """The cluster as a frontend sees it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -6,8 +6,6 @@ the whole protocol. At the end, every order must be in the ledger once, with its
 and body, the two groups must agree, and every retry must get a response.
 """
 
-from __future__ import annotations
-
 import json
 import random
 from collections import Counter

@@ -1,7 +1,5 @@
 """How the order group tracks the catalog's leader and log time."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The order service with responses that arrive late, twice, or just as it loses leadership."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """The order service across leader changes: registration, leadership transfer and forwarding."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.contracts.messages.catalog_requests import (

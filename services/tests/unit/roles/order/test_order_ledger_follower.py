@@ -1,7 +1,5 @@
 """When the ledger follower registers and requests the ledger, and how it handles the responses."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import Any
 

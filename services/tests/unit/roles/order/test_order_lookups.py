@@ -1,7 +1,5 @@
 """The order service's reads, and its view of the catalog."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How the order leader proposes sales to its group, and how it retries failed proposals."""
 
-from __future__ import annotations
-
 from math import inf
 
 import pytest

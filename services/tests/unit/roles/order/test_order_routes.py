@@ -1,7 +1,5 @@
 """The HTTP routes of an order replica."""
 
-from __future__ import annotations
-
 import pytest
 from flask.testing import FlaskClient
 

@@ -1,7 +1,5 @@
 """The order service executes a purchase exactly once, despite lost, late and repeated messages."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.contracts.messages.catalog_requests import (

@@ -1,7 +1,5 @@
 """The order group's state machine, which accepts only the next sale of the same ledger."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The sequencer accepts sales in any order and releases them in ledger order."""
 
-from __future__ import annotations
-
 import itertools
 import random
 

@@ -1,7 +1,5 @@
 """The election policies, one per mode. To add a mode, add a module and list it in POLICIES."""
 
-from __future__ import annotations
-
 from emporium.core.replication.election.policies.leader import PickedLeader
 from emporium.core.replication.election.policies.primary_backup import PrimaryBackup
 from emporium.core.replication.election.policies.raft import Raft

@@ -6,8 +6,6 @@ other replicas wait so that it can win. Without frontends, the replicas campaign
 of id.
 """
 
-from __future__ import annotations
-
 from emporium.core.replication.election.policy import (
     CampaignView,
     delay_after_failures,

@@ -4,8 +4,6 @@ This follows course designs 000 and 001. A lower preference only delays a campai
 it, so every voter eventually campaigns (PROTOCOL 2.2).
 """
 
-from __future__ import annotations
-
 from emporium.core.replication.election.policy import (
     CampaignView,
     delay_after_failures,

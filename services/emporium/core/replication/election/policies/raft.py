@@ -6,8 +6,6 @@ between replicas and between attempts, which resolves split votes.
 Sources: course design 003; Ongaro and Ousterhout, 5.2 and 5.4.1.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 from emporium.core.replication.election.policy import CampaignView

@@ -3,8 +3,6 @@
 Attributes are the optional properties in `contracts/rules/attributes.py`, such as `capacity`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Annotated, Any, Literal, cast
 

@@ -1,7 +1,5 @@
 """Builds the response of `GET /v1/audit`, with one page of items in memory at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict, replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Builds the JSON documents of `/v1/cluster`, its history and its events. They have no secrets."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from datetime import UTC, datetime
 

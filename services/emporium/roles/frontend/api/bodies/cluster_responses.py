@@ -4,8 +4,6 @@ Class names, docstrings and descriptions are published in the OpenAPI document. 
 validate every response against it.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType, field

@@ -1,7 +1,5 @@
 """The request bodies and parameters of `/v1`. Validation and OpenAPI both derive from them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Annotated, Any, Final, Literal, TypeAlias
 

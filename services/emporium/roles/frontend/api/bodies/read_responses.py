@@ -1,7 +1,5 @@
 """Builds the HTTP responses to catalog reads."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from flask import Response

@@ -1,7 +1,5 @@
 """Converts the catalog's rejections of carts and item writes to errors."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, NamedTuple

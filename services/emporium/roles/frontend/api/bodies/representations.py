@@ -1,7 +1,5 @@
 """Converts items and orders to their `/v1` response bodies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import lru_cache
 

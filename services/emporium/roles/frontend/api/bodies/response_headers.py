@@ -1,7 +1,5 @@
 """Builds the `Server-Timing`, `Cache-Status` and `Cache-Control` response headers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -3,8 +3,6 @@
 Class names, docstrings and descriptions are published in the OpenAPI document.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType

@@ -1,7 +1,5 @@
 """Parses the bodies of carts and item writes into requests. Every parser raises BadRequest."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec import UNSET, structs

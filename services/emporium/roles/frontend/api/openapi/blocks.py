@@ -1,7 +1,5 @@
 """The building blocks of the OpenAPI document."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from emporium.core.http.web.validation import Parameter

@@ -1,7 +1,5 @@
 """The OpenAPI description of the cluster state routes and the web UI."""
 
-from __future__ import annotations
-
 from emporium.roles.frontend.api.bodies.cluster_responses import (
     Cluster,
     FaultInForce,

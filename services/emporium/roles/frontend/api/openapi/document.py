@@ -4,8 +4,6 @@ Schemas are generated from the structs in `bodies/`. `test_contract.py` compares
 the app's routes, and `tests/support/contract.py` validates the responses in the tests against it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from http import HTTPStatus

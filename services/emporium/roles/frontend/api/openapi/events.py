@@ -1,7 +1,5 @@
 """The event feed in the OpenAPI document."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.roles.frontend.api.openapi import json_schemas

@@ -5,8 +5,6 @@ namespace. So only the structs passed to `components`, and types annotated with 
 become named components. A component's name omits the leading underscore of an internal class.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The OpenAPI description of the ledger, audit, scenario and operator routes."""
 
-from __future__ import annotations
-
 from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.openapi import json_schemas
 from emporium.roles.frontend.api.openapi.blocks import (

@@ -1,7 +1,5 @@
 """The reports in the OpenAPI document: availability, sales, previews, exports and histories."""
 
-from __future__ import annotations
-
 from emporium.core.contracts.preview.records import Effect, Preview, PreviewedItem, ValueChange
 from emporium.roles.frontend.api.bodies import responses
 from emporium.roles.frontend.api.openapi import json_schemas

@@ -1,7 +1,5 @@
 """`/v1/availability`: how many units an order could get now, or why it would get none."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Annotated, Final, Literal, cast

@@ -3,8 +3,6 @@
 Class names and docstrings are published in the OpenAPI document.
 """
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 from flask import Blueprint, Response

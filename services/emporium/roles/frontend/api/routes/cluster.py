@@ -3,8 +3,6 @@
 This module also serves `/v1/access`, which returns the role and name of the caller's token.
 """
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.http.web import audit, web

@@ -9,8 +9,6 @@
 - `step`: a step of the running guided scenario.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from emporium.core.contracts.messages.frontend_reports import HistoryChange

@@ -1,7 +1,5 @@
 """Operator routes that inject faults, transfer leadership, generate load and run scenarios."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 from flask import Blueprint, Response

@@ -1,7 +1,5 @@
 """`/v1/events`: the feed of changes to orders and items."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Annotated, Final

@@ -9,8 +9,6 @@ That revision becomes part of the request's fingerprint. A retry reads another r
 catalog reports a reused idempotency key, and `repeated_items` recognizes the retry instead.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec import to_builtins

@@ -3,8 +3,6 @@
 Class names and docstrings are published in the OpenAPI document.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """`/v1/items`: reads of items, and changes with the manage or operator token."""
 
-from __future__ import annotations
-
 from flask import Blueprint, Response, request
 from msgspec import to_builtins
 

@@ -1,7 +1,5 @@
 """`/v1/ledger` lists orders, newest first. `/v1/audit` checks the replicas and the stock."""
 
-from __future__ import annotations
-
 from flask import Blueprint, Response
 
 from emporium.core.http.web import access, audit, web

@@ -1,7 +1,5 @@
 """Decides who sees an order's idempotency key and attributes, and who may confirm or cancel it."""
 
-from __future__ import annotations
-
 import hmac
 from dataclasses import dataclass
 

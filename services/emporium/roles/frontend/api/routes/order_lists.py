@@ -4,8 +4,6 @@ From feature level 7 on, the order group's leader filters by item and state. Bel
 for `read=local`, the frontend fetches one page and filters it itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 

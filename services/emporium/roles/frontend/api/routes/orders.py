@@ -1,8 +1,6 @@
 """`/v1/orders` places, reads, confirms and cancels orders. `/v1/purchases` returns the outcome of
 an idempotency key."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any, Literal
 

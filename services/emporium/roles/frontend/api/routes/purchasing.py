@@ -1,7 +1,5 @@
 """The steps that the purchase routes of `/v1` and of the editions share."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from emporium.core.contracts.messages.order_requests import Purchase

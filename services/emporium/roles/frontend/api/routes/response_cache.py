@@ -8,8 +8,6 @@ The data still comes from the frontend's in-memory cache or from a new read. The
 lease on every request, so the fast path never serves a stale entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

@@ -3,8 +3,6 @@
 GET is a dry run. Class names and docstrings are published in the OpenAPI document.
 """
 
-from __future__ import annotations
-
 import contextlib
 from http import HTTPStatus
 from typing import Final

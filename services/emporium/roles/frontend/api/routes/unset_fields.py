@@ -5,8 +5,6 @@ documents of 0.3.0 to 0.6.0 may send every field, so that a change of the price 
 `"uses": null`. Such a body is accepted as long as its nulls remove nothing, or clearly one rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 

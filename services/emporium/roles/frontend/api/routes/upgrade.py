@@ -1,7 +1,5 @@
 """`/v1/cluster/upgrade` and `/v1/cluster/finalize`: read and raise the feature level."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 from flask import Blueprint, Response

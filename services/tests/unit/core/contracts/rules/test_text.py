@@ -1,7 +1,5 @@
 """One rule of what is text, wherever a title, a topic or an id comes from."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """When a replica campaigns (PROTOCOL 2.2)."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Pre-votes and votes, without the rest of the core (PROTOCOL 1.3, 2.1)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import effects as fx

@@ -1,7 +1,5 @@
 """A candidate fetches the most up-to-date log (PROTOCOL 1.4)."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from emporium.core.replication import events as ev

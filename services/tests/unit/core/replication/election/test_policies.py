@@ -1,7 +1,5 @@
 """The election policy of each mode, as functions of a read-only view (PROTOCOL 2)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

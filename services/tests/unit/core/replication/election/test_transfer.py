@@ -1,7 +1,5 @@
 """Leadership transfer: how the target is chosen, and when a request is valid (PROTOCOL 2.4)."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Replicas stop at data of a newer release, and never write such data themselves."""
 
-from __future__ import annotations
-
 import base64
 import json
 

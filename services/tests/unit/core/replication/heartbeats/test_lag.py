@@ -1,7 +1,5 @@
 """Replication lag: how long a replica has lacked entries that others have committed."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication.heartbeats.lag import MOST, Lag

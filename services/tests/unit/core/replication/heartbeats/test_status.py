@@ -1,7 +1,5 @@
 """What a replica reports about itself in its status and heartbeats."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from emporium.core.replication.heartbeats.status import heartbeat, status

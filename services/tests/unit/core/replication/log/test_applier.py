@@ -1,7 +1,5 @@
 """The applier applies each committed entry once, and takes, installs and restores snapshots."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container
 

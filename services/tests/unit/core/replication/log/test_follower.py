@@ -1,7 +1,5 @@
 """How a follower stores and commits a leader's entries (PROTOCOL 1.5, 1.9)."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

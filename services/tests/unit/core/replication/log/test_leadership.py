@@ -1,7 +1,5 @@
 """What a leader appends and commits, and when it steps down (PROTOCOL 1.1, 1.2, 2.1)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import effects as fx

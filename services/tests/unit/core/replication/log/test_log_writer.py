@@ -1,7 +1,5 @@
 """The log writer changes the vote and the log in memory and in the disk transaction together."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import messages as m

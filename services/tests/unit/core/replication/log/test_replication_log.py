@@ -1,7 +1,5 @@
 """A replica's log: a base, the entries after it, and a hash chain over all entries."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication.log.log import Log, LogBroken, chain_hash

@@ -1,7 +1,5 @@
 """How a leader sends entries and snapshots to its followers (PROTOCOL 1.5)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import effects as fx

@@ -1,7 +1,5 @@
 """Cluster time, which does not depend on the leader's wall clock alone (PROTOCOL 3.3)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

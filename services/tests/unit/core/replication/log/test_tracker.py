@@ -1,8 +1,6 @@
 """The leader's tracking of its peers' progress, and the rounds that confirm its leadership
 (PROTOCOL 1.9)."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 
 from emporium.core.replication.reads.rounds import Rounds

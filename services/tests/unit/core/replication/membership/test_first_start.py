@@ -1,7 +1,5 @@
 """How a group forms, and which replicas stay out of it (PROTOCOL 1.8, 1.12)."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

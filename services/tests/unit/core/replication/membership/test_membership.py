@@ -1,7 +1,5 @@
 """When a leader changes its group's voters, and when it rejects a change (PROTOCOL 1.5, 1.6)."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Admission of replicas that are not listed in the settings."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import messages as m

@@ -1,7 +1,5 @@
 """When a replica can tell from its own disk that a voter replacement is committed."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.leases.manager import LeaseManager

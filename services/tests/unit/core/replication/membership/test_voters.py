@@ -1,7 +1,5 @@
 """Voter sets and majorities, compared with a naive model: any two majorities must intersect."""
 
-from __future__ import annotations
-
 import itertools
 import json
 

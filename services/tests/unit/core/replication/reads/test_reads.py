@@ -1,8 +1,6 @@
 """Linearizable reads wait for a round that was sent after them (PROTOCOL 1.9), unless the leader
 has a lease (1.11)."""
 
-from __future__ import annotations
-
 import pytest
 
 from emporium.core.replication import effects as fx

@@ -1,8 +1,6 @@
 """Fetched rows are written to the table in several transactions, and survive a crash between
 them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

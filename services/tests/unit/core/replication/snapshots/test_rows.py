@@ -1,8 +1,6 @@
 """A state machine's rows, which stay in memory until they are on disk and are read the same way
 from both (PROTOCOL 1.14)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

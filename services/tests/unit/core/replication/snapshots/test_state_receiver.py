@@ -1,7 +1,5 @@
 """The receiving side of a state transfer: which parts a replica requests and accepts."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

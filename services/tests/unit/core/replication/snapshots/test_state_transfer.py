@@ -1,7 +1,5 @@
 """State transfer to an empty replica, and to a replica that was down for a long time."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

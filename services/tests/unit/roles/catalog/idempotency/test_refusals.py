@@ -1,7 +1,5 @@
 """Rejected purchases are remembered for a day, and block no other purchase."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

@@ -1,7 +1,5 @@
 """Automatic restocking: when the leader proposes it, and how it is applied."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

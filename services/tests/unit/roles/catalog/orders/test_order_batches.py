@@ -1,7 +1,5 @@
 """The catalog commits waiting orders as one log entry, with an outcome for each order."""
 
-from __future__ import annotations
-
 import json
 import math
 from typing import Any

@@ -1,7 +1,5 @@
 """An item's cache entries are invalidated at proposal time if the sale is certain to succeed."""
 
-from __future__ import annotations
-
 import json
 
 from emporium.core.contracts.messages.catalog_requests import RequestTake

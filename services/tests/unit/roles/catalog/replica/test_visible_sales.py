@@ -1,7 +1,5 @@
 """The visible log index determines which sales may be shown (PROTOCOL 4.3)."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Invalid bodies and headers: each role answers a definite 4xx."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.in_memory.frontend import OPERATOR, make_frontend

@@ -1,7 +1,5 @@
 """`/v1/cluster/events`: the first events of a stream, and those that follow."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

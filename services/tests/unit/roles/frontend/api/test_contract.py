@@ -4,8 +4,6 @@
 document promises is brought about.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cache

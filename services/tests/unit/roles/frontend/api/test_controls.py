@@ -1,7 +1,5 @@
 """Faults and load through a frontend: what reaches the replicas and the supervisor."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`/v1` of a frontend: good and bad input for every route and field."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import Any
