@@ -5,7 +5,7 @@ import difflib
 import re
 from typing import NoReturn
 
-_CHOICE = re.compile(r"invalid choice: '(?P<word>[^']*)' \(choose from (?P<known>.*)\)$")
+_CHOICE = re.compile(r"invalid choice: '(?P<word>[^']*)'.* \(choose from (?P<known>.*)\)$")
 
 
 def did_you_mean(word: str, known: list[str]) -> str:

@@ -152,7 +152,7 @@ def test_nested_records_keep_their_types() -> None:
         ('["Envelope", "g", 1, "i", ["StaleEpoch", true]]', "Envelope: StaleEpoch: Expected `int`"),
         ('["Envelope", "g", 1, "i", 7]', "Envelope: expected a record"),
         ("[" * 100_000, "no JSON"),
-        ('["Envelope", "g", 1, "i", ' * 900 + "null" + "]" * 900, "recursion"),
+        ('["Envelope", "g", 1, "i", ' * 2000 + "null" + "]" * 2000, "recursion"),
         (b"\xff\xfe", "no JSON"),
     ],
 )
