@@ -4,6 +4,7 @@ import ast
 import inspect
 import re
 import textwrap
+from annotationlib import Format
 from collections.abc import Callable, Iterator
 from typing import Final
 
@@ -24,7 +25,7 @@ def _fields(cls: type) -> Iterator[str]:
 
 def _signature(name: str, function: Callable[..., object]) -> str:
     """The parameters with their defaults, including those that a TypedDict declares."""
-    signature, shown = inspect.signature(function), []
+    signature, shown = inspect.signature(function, annotation_format=Format.STRING), []
     for each in list(signature.parameters.values())[1:]:
         if each.kind >= each.KEYWORD_ONLY and "*" not in shown:
             shown.append("*")

@@ -1,6 +1,7 @@
 """The methods of both clients, and the decorators that make them blocking or awaitable."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
 from http import HTTPStatus
@@ -638,7 +639,7 @@ def _describe(method: Any, operation: Callable[..., Any], owner: str) -> None:
     update_wrapper(method, operation)
     # With `__wrapped__`, `Mock(spec=Client)` would take a blocking method for a coroutine function.
     del method.__wrapped__
-    vars(method).update(__signature__=inspect.signature(operation))
+    vars(method).update(__signature__=inspect.signature(operation, annotation_format=Format.STRING))
     method.__module__, method.__qualname__ = "emporium", f"{owner}.{operation.__name__}"
 
 
