@@ -3,8 +3,8 @@
 #   Without Docker:  make images (uses buildah with a locally built base image and cached wheels)
 # The client's stages come last because some builders run every stage that precedes the target.
 # The digest identifies the multi-platform base image; update it for each release. With Docker,
-# `make images BASE_IMAGE=NAME` selects another base image, with Python 3.11 or newer.
-ARG BASE_IMAGE=python:3.14.8-slim-bookworm@sha256:58b9cb2dde6dc8ca7cabd10942d9d01ead923811b191f259008942f7b402ca7e
+# `make images BASE_IMAGE=NAME` selects another base image, with Python 3.15 or newer.
+ARG BASE_IMAGE=python:3.15.1-slim-bookworm@sha256:9fa5b7003807c47fd10837c5b8b6713e9057de5f9be0d4179f6dae0c55acdf2d
 ARG BUILD_IMAGE=${BASE_IMAGE}
 # Docker's legacy builder does not define BUILDPLATFORM, and buildah misreads a default in FROM.
 ARG NATIVE_PLATFORM=${BUILDPLATFORM:-linux}

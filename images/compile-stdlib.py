@@ -1,4 +1,4 @@
-"""Compiles the standard library during an image build, and copies the new bytecode to /bytecode.
+"""Compiles the standard library during an image build, and copies the bytecode to /bytecode.
 
 The official image has none, and a read-only container cannot save any. Python checks these files
 against the hash of their sources, because a cross-build copies them onto another platform's base
@@ -8,32 +8,13 @@ image, and because an image that is derived from ours may upgrade Python.
 import os
 import py_compile
 import shutil
-from importlib.machinery import SourceFileLoader
 from pathlib import Path
-from typing import NoReturn
 
 UNUSED = {
-    *("dist-packages", "ensurepip", "idlelib", "lib2to3", "pydoc_data", "site-packages"),
+    *("ensurepip", "idlelib", "pydoc_data", "site-packages"),
     *("test", "tests", "tkinter", "turtle.py", "turtledemo"),
 }
 OUTPUT = Path("/bytecode")
-
-
-class BytecodeLoader(SourceFileLoader):
-    """Raises LookupError where an import would compile the source."""
-
-    def source_to_code(self, *_: object, **__: object) -> NoReturn:  # type: ignore[override]
-        """Refuse to compile."""
-        raise LookupError
-
-
-def has_bytecode(source: Path) -> bool:
-    """Whether the base image has valid bytecode for a file, as Debian's Python does."""
-    try:
-        BytecodeLoader(source.stem, str(source)).get_code(source.stem)
-    except LookupError:
-        return False
-    return True
 
 
 def main() -> None:
@@ -42,8 +23,6 @@ def main() -> None:
     OUTPUT.mkdir()
     for source in sorted(library.rglob("*.py")):
         if UNUSED.intersection(source.relative_to(library).parts) or not source.is_file():
-            continue
-        if has_bytecode(source):
             continue
         mode = py_compile.PycInvalidationMode.CHECKED_HASH
         if compiled := py_compile.compile(str(source), invalidation_mode=mode):

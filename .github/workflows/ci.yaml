@@ -31,16 +31,17 @@ jobs:
       matrix: {part: "${{ fromJSON(needs.plan.outputs.parts) }}"}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
     steps:
       - uses: actions/checkout@v7
         with: {fetch-depth: 0}
       - uses: actions/setup-python@v7
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: python images/release.py check "$GITHUB_REF_NAME"
         if: startsWith(github.ref, 'refs/tags/v')
       - uses: actions/setup-go@v7
         with: {go-version-file: services/emporium_tools/go/helm/go.mod, cache: false}
+      - uses: actions/setup-node@v7
+        with: {node-version: "26"}
       - uses: mamba-org/setup-micromamba@v3 # provides the pinned Helm 3, Helm 4 and providers
         with: {init-shell: none}
       - name: Enable the tests that run documented commands in a network namespace
@@ -63,7 +64,7 @@ jobs:
           sudo systemctl stop docker.socket docker.service
           sudo ip link delete docker0
           sudo rm -f "$(command -v kind)" "$(command -v docker)"
-          sudo env PATH="$PATH" PYTHON="$PYTHON" .ci/run --part "$PART"
+          sudo env PATH="$PATH" .ci/run --part "$PART"
         env: {PART: "${{ matrix.part }}"}
   macos:
     runs-on: macos-latest
@@ -71,7 +72,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
-        with: {python-version: "3.13"}
+        with: {python-version: "3.15"}
       - run: make demo
       - name: Buy from a store that make up started
         run: |
@@ -115,7 +116,7 @@ jobs:
         run: '! gh release view "$GITHUB_REF_NAME"'
         env: {GH_TOKEN: "${{ github.token }}"}
       - uses: actions/setup-python@v7
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - uses: mamba-org/setup-micromamba@v3 # provides Helm
         with: {init-shell: none}
       - run: echo "REGISTRY=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"

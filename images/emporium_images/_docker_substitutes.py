@@ -27,11 +27,11 @@ def _unpack(directory: Path) -> None:
 def build_base(context: Path, name: str) -> None:
     """Build a substitute for the official image. It has no bytecode either, and its pip installs
     from local wheels."""
-    python = interpreter.interpreter()
-    wheelhouse = wheels.wheels(interpreter.VERSION if python else base.DEBIAN_PYTHON)
+    wheelhouse = wheels.wheels()
     shutil.copytree(wheelhouse, context / "files/wheels")
-    if python:
-        shutil.copytree(python, f"{context}/files{interpreter.PREFIX}", symlinks=True)
+    shutil.copytree(
+        interpreter.interpreter(), f"{context}/files{interpreter.PREFIX}", symlinks=True
+    )
     shutil.copy(base.base_root() / base.ROOT_FILES, context)
     (context / "Dockerfile").write_text(
         f"FROM scratch\nADD {base.ROOT_FILES} /\nCOPY files /\nENV PIP_NO_INDEX=1"

@@ -1,4 +1,4 @@
-"""The base image for buildah: Debian's essential packages and its Python.
+"""The base image for buildah: Debian's essential packages. `interpreter` adds Python.
 
 mmdebstrap creates it from the machine's own Debian sources, without documentation, locales and
 caches. Files have the time 0 and are sorted by name, so that the same packages give the same image.
@@ -16,15 +16,7 @@ from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
 SUITE: Final = "bookworm"
-PACKAGES: Final = ("usr-is-merged", "media-types", "python3-minimal", "libpython3-stdlib")
-DEBIAN_PYTHON: Final = "3.11"
-PYTHON_PACKAGES: Final = (
-    "python3-minimal python3.11-minimal libpython3-stdlib libpython3.11-stdlib"
-    " libpython3.11-minimal libcom-err2 libexpat1 libffi8 libgssapi-krb5-2 libk5crypto3"
-    " libkeyutils1 libkrb5-3 libkrb5support0 libncursesw6 libnsl2 libreadline8 libsqlite3-0"
-    " libssl3 libtirpc-common libtirpc3 readline-common"
-)
-"""Debian's Python and the libraries that only it needs; purged if `interpreter` replaces it."""
+PACKAGES: Final = ("usr-is-merged", "media-types")
 HOOKS: Final = Path("/usr/share/mmdebstrap/hooks/merged-usr")
 LEFT_OUT: Final = (
     "path-exclude=/usr/share/man/*",
@@ -48,8 +40,8 @@ ROOT_FILES: Final = "rootfs.tar"
 
 
 def can_build() -> bool:
-    """Whether this machine has mmdebstrap, which is a tool of Debian."""
-    return shutil.which("mmdebstrap") is not None
+    """Whether this machine has the programs that make the base image and its Python."""
+    return all(map(shutil.which, ("mmdebstrap", "micromamba", "strip")))
 
 
 def base_root() -> Path:
@@ -60,7 +52,7 @@ def base_root() -> Path:
 def _root(packages: tuple[str, ...]) -> Path:
     """The same with other packages."""
     if not can_build():
-        raise ToolError(f"mmdebstrap is required to build the base image; {INSTALL}")
+        raise ToolError(f"the base image requires mmdebstrap, strip and micromamba; {INSTALL}")
     sources = _sources()
     listed = sources.read_bytes() if sources else b""
     key = key_of(SUITE, *packages, *LEFT_OUT, EMPTIED, os.uname().machine, listed)

@@ -1,4 +1,4 @@
-"""Builds with buildah. With mmdebstrap, only a build for other platforms needs a registry."""
+"""Builds with buildah. With mmdebstrap and micromamba, only a cross-build needs a registry."""
 
 import os
 import re
@@ -11,18 +11,12 @@ from typing import Final
 
 from emporium_images._stages import Stage, buildable, default_base, least_used, read_stages
 from emporium_images.archive import shared_layers
-from emporium_images.base import (
-    DEBIAN_PYTHON,
-    PYTHON_PACKAGES,
-    ROOT_FILES,
-    base_root,
-    can_build,
-)
-from emporium_images.interpreter import PREFIX, VERSION, interpreter
+from emporium_images.base import ROOT_FILES, base_root, can_build
+from emporium_images.interpreter import PREFIX, interpreter
 from emporium_images.source import DOCKERFILE, ROOT, Source, stage
 from emporium_images.wheels import pip_wheel, wheels
 from emporium_tools import _parallel, conda_forge
-from emporium_tools.cache import cache_folder, key_of, only_one
+from emporium_tools.cache import cache_folder, only_one
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -35,9 +29,6 @@ _STAGE_OPTIONS: Final = (
     "--identity-label=false",
     "--timestamp=0",
     "--layers=false",
-)
-REPLACE_PYTHON: Final = (
-    f"dpkg --purge {PYTHON_PACKAGES} && rm -rf /usr/lib/python3* /var/cache/* /var/log/*"
 )
 
 
@@ -65,9 +56,7 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
         context = Path(name)
         stage(context, source)
         if can_build():
-            python = interpreter()
-            base = _base_image(python)
-            wheelhouse = wheels(VERSION if python else DEBIAN_PYTHON)
+            base, wheelhouse = _base_image(), wheels()
         else:
             (base,) = pull_bases([]).values()
             wheelhouse = None  # the base image's pip downloads the packages
@@ -184,21 +173,17 @@ def _tls_options(image: str) -> list[str]:
     return ["--tls-verify=false"] if re.match(r"(localhost|127\.[\d.]+)(:\d+)?/", image) else []
 
 
-def _base_image(python: Path | None) -> str:
-    """The name of the base image in buildah's storage, imported if it isn't there. Debian's Python
-    is replaced here, so that the images of earlier releases share the slow run of mmdebstrap."""
-    root = base_root()
-    tag = key_of(python.name, REPLACE_PYTHON) if python else "1"
-    name = f"localhost/emporium-{root.name}:{tag}"
+def _base_image() -> str:
+    """The name of the base image in buildah's storage, imported if it isn't there."""
+    root, python = base_root(), interpreter()
+    name = f"localhost/emporium-{root.name}:{python.name}"
     if name in _stored_images():
         return name
     container = buildah("from", "scratch").strip()
     try:
         buildah("add", "--quiet", container, root / ROOT_FILES, "/")
         buildah("config", "--env", PATH, "--env", "LANG=C.UTF-8", "--cmd", "python3", container)
-        if python:
-            buildah("add", "--quiet", "--chown=0:0", container, python, PREFIX)
-            buildah("run", container, "sh", "-c", REPLACE_PYTHON)
+        buildah("add", "--quiet", "--chown=0:0", container, python, PREFIX)
         buildah("commit", "--quiet", "--identity-label=false", "--timestamp=0", container, name)
     finally:
         buildah("rm", container)

@@ -7,19 +7,17 @@ shared libraries are kept, in the layout of the official image's /usr/local.
 import json
 import os
 import shutil
-import sys
 import tempfile
 from pathlib import Path
 from typing import Final
 
 from emporium_tools.cache import key_of, provide
-from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
-VERSION: Final = "3.14"
+VERSION: Final = "3.15"
 PREFIX: Final = "/usr/local"
 PACKAGES: Final = (
-    f"python={VERSION}.8=*_cp314",  # the build with the GIL
+    f"python={VERSION}.1=*_cp315",  # the build with the GIL
     "bzip2==1.0.8",
     "libexpat==2.8.5",
     "libffi==3.7.0",
@@ -40,18 +38,10 @@ LEFT_OUT: Final = (
 INSTALL_S: Final = 900
 
 
-def interpreter() -> Path | None:
-    """The directory to copy to PREFIX, or None with a warning if it cannot be installed."""
+def interpreter() -> Path:
+    """The directory to copy to PREFIX. Raises ToolError."""
     key = key_of(*PACKAGES, *LEFT_OUT, os.uname().machine)
-    try:
-        return provide(f"python-{key}", f"Python {VERSION} from conda-forge", _install)
-    except ToolError as error:
-        print(
-            f"WARNING: the images get Debian's older, slower Python. Python {VERSION} requires"
-            f" Docker, or micromamba and strip (binutils): {error}",
-            file=sys.stderr,
-        )
-        return None
+    return provide(f"python-{key}", f"Python {VERSION} from conda-forge", _install)
 
 
 def _install(folder: Path) -> None:

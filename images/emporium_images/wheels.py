@@ -18,16 +18,14 @@ GLIBC: Final = ("2_5", "2_12", "2_17", "2_24", "2_26", "2_27", "2_28", "2_31", "
 """The glibc versions that wheels name; the base image has 2.36."""
 
 
-def wheels(python: str = PYTHON) -> Path:
-    """The folder with the wheels of every image for a Python version, and pip's own."""
+def wheels() -> Path:
+    """The folder with the wheels of every image, and pip's own."""
     machine = os.uname().machine
-    key = key_of(*(lock.read_bytes() for lock in LOCKS), machine, python)
-    return provide(
-        f"wheels-{key}", "the Python wheels", lambda folder: _download(folder, machine, python)
-    )
+    key = key_of(*(lock.read_bytes() for lock in LOCKS), machine, PYTHON)
+    return provide(f"wheels-{key}", "the Python wheels", lambda folder: _download(folder, machine))
 
 
-def _download(folder: Path, machine: str, python: str) -> None:
+def _download(folder: Path, machine: str) -> None:
     """Download the locked packages for the image's Python, whatever Python runs this."""
     if importlib.util.find_spec("pip") is None:
         raise ToolError(
@@ -38,8 +36,8 @@ def _download(folder: Path, machine: str, python: str) -> None:
     platforms += [f"manylinux{year}_{machine}" for year in ("2010", "2014")]
     command = [sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check"]
     command += ["--no-deps", "--only-binary", ":all:", "--require-hashes"]
-    command += ["--implementation", "cp", "--python-version", python]
-    command += [f"--abi={abi}" for abi in ("cp" + python.replace(".", ""), "abi3", "none")]
+    command += ["--implementation", "cp", "--python-version", PYTHON]
+    command += [f"--abi={abi}" for abi in ("cp" + PYTHON.replace(".", ""), "abi3", "none")]
     command += [f"--platform={each}" for each in platforms]
     for lock in LOCKS:
         run([*command, "--dest", str(folder), "-r", str(lock)], DOWNLOAD_S)

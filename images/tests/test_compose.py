@@ -125,7 +125,7 @@ def test_a_store_in_containers_sells_while_its_primaries_are_killed(compose: Com
     up, kill, show_token, down = documented_commands()
     compose(*up)
     python = compose("exec", "-T", "frontend-0", "python3", "--version").decode()
-    if shutil.which("micromamba") and "BASE_IMAGE" not in os.environ:  # otherwise Debian's may run
+    if "BASE_IMAGE" not in os.environ:
         assert python.startswith(f"Python {interpreter.VERSION}.")
     bought = 0
     token = compose(*show_token).decode()

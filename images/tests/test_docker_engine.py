@@ -19,7 +19,7 @@ import pytest
 
 import build
 from emporium_images import _docker_substitutes as substitutes
-from emporium_images import base, buildah, docker, wheels
+from emporium_images import buildah, docker
 from emporium_images.source import ROLES, read_source
 from emporium_tools.programs import run
 from tests.support.waiting import eventually
@@ -137,17 +137,6 @@ def test_bytecode_is_used_only_with_its_own_source(tmp_path):
     change = "echo 'CHANGED = 1' >>$(python3 -c 'import shlex; print(shlex.__file__)')"
     derive("derived", "localhost/emporium/cache:parent", change)
     assert python_in("derived", "import shlex; print(shlex.CHANGED)") == "1\n"
-
-
-def test_a_base_image_may_have_debians_python(tmp_path, monkeypatch):
-    """It is in /usr, and has bytecode for some files."""
-    derive("debian-python", os.environ["BASE_IMAGE"], "rm -r /usr/local/*")
-    shutil.copytree(wheels.wheels(base.DEBIAN_PYTHON), tmp_path / "wheels")
-    (tmp_path / "Dockerfile").write_text("FROM debian-python\nCOPY wheels /wheels\n")
-    cli("buildx", "build", "--tag", "debian-base", tmp_path)
-    monkeypatch.setenv("BASE_IMAGE", "debian-base")
-    build.build(["cache"], read_source("debian-python"), tmp_path / "images.tar")
-    assert_runs("localhost/emporium/cache:debian-python", "cache")
 
 
 def test_a_pushed_image_can_be_pulled(registry):
