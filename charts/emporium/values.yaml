@@ -750,11 +750,12 @@ probes:
     timeoutSeconds: 2
     failureThreshold: 120
   # @schema {$ref: '#/definitions/times'}
-  # -- `/readyz`: the replica is caught up, reaches a majority, and has been found by its peers
+  # -- `/readyz`: the replica is caught up, reaches a majority, and has been found by its peers.
+  # It tolerates 30 s of failures, because a rollout on Kubernetes 1.37 replaces every unready pod at once
   readiness:
     periodSeconds: 1
     timeoutSeconds: 2
-    failureThreshold: 2
+    failureThreshold: 30
   # @schema {$ref: '#/definitions/times'}
   # -- `/healthz`: the driver is making progress. Dependencies are not checked
   liveness:

@@ -6,13 +6,17 @@ docs/operating/upgrading.md describes it.
 import pytest
 
 from emporium.client.http_client import Recorded
+from emporium.lab.cluster.fault_injection import FREEZE
 from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.session import RunResult
 from emporium_e2e.workload import STORE, Shop
+from tests.support.waiting import never
 
 FIRST_REPLACED = f"{STORE}-catalog-2"
+STALLED = f"{STORE}-catalog-1"
+STALL_S = 10.0
 NO_TAG = "none"
 STUCK_S = 120.0
 
@@ -26,10 +30,28 @@ def waits_for_its_image(shop: Shop) -> bool:
     return has_new_image and "Image" in reason
 
 
+def stall_a_healthy_replica(shop: Shop) -> None:
+    """Take the group's majority for a moment. No pod may turn unready, because Kubernetes 1.37
+    would replace it with the broken revision."""
+    pods, ready = shop.pod_uids(), shop.ready_pods()
+    shop.cluster.freeze(shop.kubectl, STALLED, frozen=True)
+    try:
+        never(lambda: shop.ready_pods() != ready, "a pod turns unready", STALL_S, 1)
+    finally:
+        shop.cluster.freeze(shop.kubectl, STALLED, frozen=False)
+    assert shop.pod_uids() == pods
+
+
+def sells(shop: Shop) -> bool:
+    """Whether a purchase succeeds."""
+    with shop.open_store() as store:
+        return isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
+
+
 @pytest.mark.usefixtures("full")
 def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult) -> None:
-    """With a missing image the other two replicas go on selling, and after the rollback all pods
-    are ready."""
+    """With a missing image the other two replicas go on selling, also after a stall. After the
+    rollback all pods are ready."""
     assert found.verdicts
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.
@@ -41,8 +63,10 @@ def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult) -> None:
                 f"{FIRST_REPLACED} waits for an image", STUCK_S, lambda: waits_for_its_image(shop)
             )
             shop.wait_ready(FIRST_REPLACED)
-            with shop.open_store() as store:
-                assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
+            assert sells(shop)
+            if FREEZE in shop.cluster.verbs:
+                stall_a_healthy_replica(shop)
+                wait_until("sales resume", STUCK_S, lambda: sells(shop))
         finally:
             shop.helm.rollback(wait_s=ROLL_S)
         shop.wait_ready()

@@ -63,9 +63,12 @@ class Rollout:
         return [pod for pod in self._pods.values() if pod.image in images]
 
     def require_spare_replicas(self) -> None:
-        """Raise ToolError if a rollout would stop sales. Kubernetes replaces the last pod even
-        while another is down. A role that is down already may need the upgrade."""
-        for name in self.sets:
+        """Raise ToolError if a rollout would stop sales. Before 1.37, Kubernetes replaces the last
+        pod even while another is down. A role that is down already may need the upgrade."""
+        for name, each in self.sets.items():
+            # The API server adds this field if its controller counts the pods that are down.
+            if "maxUnavailable" in each["spec"]["updateStrategy"].get("rollingUpdate", {}):
+                continue
             members = self._members(name)
             down = [m for m in members if m not in self._pods or not self._pods[m].ready]
             majority, role = len(members) // 2 + 1, name.rpartition("-")[2]

@@ -123,6 +123,7 @@ class Tools:
         revision: str = "new",
         image: str = "",
         uid_suffix: str = "",
+        **rolling_update: int,
     ) -> None:
         """Each state is `ready`, `unready`, `restoring`, `sidecar` (which crashes), or the reason
         for waiting. An earlier `helm test` and a failed backup have left their pods behind."""
@@ -160,7 +161,10 @@ class Tools:
         owner = {
             "kind": "StatefulSet",
             "metadata": {"name": f"s-{role}", "uid": f"s-{role}"},
-            "spec": {"replicas": len(pods) or 3},
+            "spec": {
+                "replicas": len(pods) or 3,
+                "updateStrategy": {"rollingUpdate": {"partition": 0, **rolling_update}},
+            },
             "status": {"updateRevision": "new", "replicas": len(pods)},
         }
         finished = [
@@ -665,6 +669,12 @@ def test_a_rollout_must_not_stop_sales(tools, role, states, safe):
     """A stalled rollout and a failed installation can still be repaired."""
     tools.pods(*states.split(), role=role)
     assert (install.main([]) == 0) == bool(tools.upgrades()) == safe
+
+
+def test_an_upgrade_may_repair_a_pod_that_kubernetes_replaces_first(tools):
+    """From 1.37 on, the API server adds `maxUnavailable`, and the controller obeys it."""
+    tools.pods("down", "ready", "ready", maxUnavailable=1)
+    assert install.main([]) == 0 and tools.upgrades()
 
 
 def test_only_outdated_pods_that_cannot_run_are_replaced(tools):
