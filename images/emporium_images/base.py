@@ -18,6 +18,8 @@ from emporium_tools.programs import run
 SUITE: Final = "bookworm"
 PACKAGES: Final = ("usr-is-merged", "media-types")
 HOOKS: Final = Path("/usr/share/mmdebstrap/hooks/merged-usr")
+KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
+"""mmdebstrap needs it, but Ubuntu does not install it with mmdebstrap."""
 LEFT_OUT: Final = (
     "path-exclude=/usr/share/man/*",
     "path-exclude=/usr/share/doc/*",
@@ -40,8 +42,8 @@ ROOT_FILES: Final = "rootfs.tar"
 
 
 def can_build() -> bool:
-    """Whether this machine has the programs that make the base image and its Python."""
-    return all(map(shutil.which, ("mmdebstrap", "micromamba", "strip")))
+    """Whether this machine has the programs and keys that make the base image and its Python."""
+    return KEYRING.exists() and all(map(shutil.which, ("mmdebstrap", "micromamba", "strip")))
 
 
 def base_root() -> Path:
@@ -52,7 +54,8 @@ def base_root() -> Path:
 def _root(packages: tuple[str, ...]) -> Path:
     """The same with other packages."""
     if not can_build():
-        raise ToolError(f"the base image requires mmdebstrap, strip and micromamba; {INSTALL}")
+        needed = "mmdebstrap, debian-archive-keyring, strip and micromamba"
+        raise ToolError(f"the base image requires {needed}; {INSTALL}")
     sources = _sources()
     listed = sources.read_bytes() if sources else b""
     key = key_of(SUITE, *packages, *LEFT_OUT, EMPTIED, os.uname().machine, listed)

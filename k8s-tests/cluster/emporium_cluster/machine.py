@@ -33,9 +33,11 @@ CLUSTER_PROGRAMS = {
 IMAGE_PROGRAMS = {
     "buildah": "buildah",
     "mmdebstrap": "mmdebstrap",
+    "gpg": "gpg",  # mmdebstrap selects the keyring with it
     "curl": "curl",
     "strip": "binutils",
 }
+KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 INSTALL_S = 900
 
 
@@ -48,6 +50,8 @@ def missing_packages(*, images: bool = False) -> list[str]:
     }
     if plugins() is None:
         missing.add("containernetworking-plugins")
+    if images and not KEYRING.exists():
+        missing.add("debian-archive-keyring")
     return sorted(missing)
 
 

@@ -2,6 +2,7 @@
 
 import os
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -60,6 +61,13 @@ def test_missing_packages_are_named_with_the_command(monkeypatch: pytest.MonkeyP
     assert "apt-get install -y" in caught.value.remedy
     for package in ("containerd", "runc", "containernetworking-plugins", "socat", "buildah"):
         assert f" {package}" in caught.value.remedy
+
+
+def test_images_need_debians_keys(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Ubuntu lacks them, and mmdebstrap does not depend on them."""
+    monkeypatch.setattr(machine, "KEYRING", tmp_path / "absent.gpg")
+    assert "debian-archive-keyring" in machine.missing_packages(images=True)
+    assert "debian-archive-keyring" not in machine.missing_packages()
 
 
 def test_a_failed_install_says_what_was_missing(monkeypatch: pytest.MonkeyPatch) -> None:
