@@ -10,11 +10,9 @@ import argparse
 import re
 import shlex
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from pathlib import Path
 
 sys.dont_write_bytecode = True
 
@@ -29,7 +27,14 @@ from emporium_images._install.target import (  # noqa: E402
     node_platforms,
     usual_namespace,
 )
-from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
+from emporium_images.source import (  # noqa: E402
+    REGISTRY,
+    ROLES,
+    Source,
+    content_tag,
+    read_source,
+    scratch_directory,
+)
 from emporium_tools import _parallel, cache, signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
@@ -105,10 +110,8 @@ def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[
         _require_unchanged(source, platforms)
         print("Skipped the build and the load: every node has these images already.", flush=True)
         return
-    # Tools that are installed as snaps cannot read /tmp.
-    build.ARCHIVE.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix="install-", dir=build.ARCHIVE.parent) as directory:
-        archive = Path(directory, f"emporium-{source.version}.tar")
+    with scratch_directory() as directory:
+        archive = directory / f"emporium-{source.version}.tar"
         images = build.build(ROLES, source, archive, *platforms)
         _require_unchanged(source, platforms)
         print("Loading the images into the nodes ...", flush=True)

@@ -5,13 +5,12 @@ import os
 import re
 import shutil
 import sys
-import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
 from emporium_images._stages import default_base
-from emporium_images.source import REGISTRY, ROOT, Source, docker_image_id, stage
+from emporium_images.source import REGISTRY, ROOT, Source, docker_image_id, scratch_directory, stage
 from emporium_tools.cache import cache_folder, key_of
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
@@ -103,9 +102,9 @@ def write_sboms(roles: Sequence[str], source: Source, directory: Path) -> None:
 
 @contextlib.contextmanager
 def _staged(source: Source) -> Iterator[Path]:
-    with tempfile.TemporaryDirectory(prefix="emporium-image-") as context:
-        stage(Path(context), source)
-        yield Path(context)
+    with scratch_directory() as context:
+        stage(context, source)
+        yield context
 
 
 def _bake(context: Path, source: Source, *arguments: str, **variables: str) -> None:

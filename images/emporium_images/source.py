@@ -8,9 +8,11 @@ image.
 import os
 import re
 import shutil
+import tempfile
 import time
 import tomllib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -127,6 +129,15 @@ def docker_image_id(name: str) -> str:
         return run(["docker", "image", "inspect", "--format={{.Id}}", name], _DOCKER_S).decode()
     except ToolError:
         return ""
+
+
+@contextmanager
+def scratch_directory() -> Iterator[Path]:
+    """A temporary directory in the checkout. Tools that are installed as snaps cannot read /tmp."""
+    parent = ROOT / "output" / "images"
+    parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="scratch-", dir=parent) as name:
+        yield Path(name)
 
 
 def stage(folder: Path, source: Source) -> None:
