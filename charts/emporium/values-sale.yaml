@@ -2,10 +2,8 @@
 # Also set archive.url=s3://BUCKET/PREFIX, and the bucket's region and credentials; see
 # docs/operating/kubernetes.md#a-real-sale.
 
-# Start without sample items or automatic restocking.
+# A private shop, without sample items or automatic restocking.
 edition: shop
-# Require a token on every route with the store's data.
-private: true
 restore:
-  # After losing the volumes, restore the archive instead of selling the same stock again.
+  # Reject an installation without archive.url.
   ifExists: true

@@ -4,8 +4,8 @@
 # -- Store edition: `shop` for real sales, or `bookstore`, `stocks` or `toys`. It cannot change later
 edition: bookstore
 # @schema {type: [boolean, "null"]}
-# -- Require a token on every route with the store's data, even with an order's key. Use it for real sales.
-# Null means false, but is rejected if the installed store is private
+# -- Require a token on every route with the store's data. Null means true in a shop without `faults`,
+# and is rejected if that would change the installed store
 private: null
 
 image:
@@ -233,8 +233,8 @@ httpRoute:
 ## Archive and backups
 
 archive:
-  # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
-  # See docs/operating/archive.md
+  # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`, and restore empty volumes from
+  # there; empty disables the archive. See docs/operating/archive.md
   url: ""
   # -- Bucket region, also for `restore.from`
   region: ""
@@ -258,11 +258,10 @@ archive:
     limits: {memory: 256Mi, ephemeral-storage: 256Mi}
 
 restore:
-  # -- Restore a store with empty volumes from `archive.url`, or start a new store if nothing is
-  # archived there. The catalog's pods need read access to the archive
+  # -- Require `archive.url`, and start a new store if `restore.from` names that archive and it is empty
   ifExists: false
-  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which must exist unless it is
-  # `archive.url` and `ifExists` is set. It has no effect on an existing store
+  # -- Restore a new store from this archive instead of `archive.url`. The archive must exist. It has
+  # no effect on an existing store
   from: ""
   # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
   # Required if the archive is still being written

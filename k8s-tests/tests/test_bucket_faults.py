@@ -56,9 +56,10 @@ def test_rollouts(empty: Shop, bucket: Bucket, steps: Steps) -> None:
     access = bucket.grant(empty.kubectl)
     right_bucket = f"--set=archive.url=s3://{bucket.server.bucket}"
     with empty.evidence_of_failure():
-        with steps.step("install with a wrong key and a wrong bucket"):
+        with steps.step("add an archive with a wrong key and a wrong bucket"):
             set_key(empty, "revoked")
-            empty.install(*SMALL, *access, WRONG_BUCKET)
+            empty.install(*SMALL, *access)  # a new store would wait until it can read the archive
+            empty.helm.upgrade(WRONG_BUCKET, wait_s=INSTALL_S)
             expect_test(empty, "InvalidAccessKeyId")
         with steps.step("renew the key without a restart"):
             set_key(empty, bucket.server.environment["AWS_ACCESS_KEY_ID"])

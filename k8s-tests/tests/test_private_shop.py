@@ -11,7 +11,7 @@ from emporium_e2e.workload import FRONTEND_PORT, STORE
 def test_only_token_holders_reach_a_private_shop(empty):
     """The commands find their tokens in the release."""
     empty.install(
-        "--set=edition=shop,private=true,upgrade.finalize=true",
+        "--set=edition=shop,upgrade.finalize=true",
         *("--set=frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
     )
     empty.operate("add-item", "kite", "--price=25", "--stock=3")

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../values.schema.json
 # An empty shop for a real sale. Every route with its data requires a token.
 edition: shop
-private: true
 cache:
   mode: frontend
 backup:

@@ -92,7 +92,7 @@ def main() -> None:
             f"upgrade.finalize is {level}, but this sync replaces {old} with {new}. Finalizing"
             " cannot be undone, so sync with upgrade.finalize=false first, and check the store."
         )
-    if "INSTALLED_PRIVATE" in os.environ and "PRIVATE_IS_SET" not in os.environ:
+    if "INSTALLED_PRIVATE" in os.environ and "PUBLIC_BY_DEFAULT" in os.environ:
         sys.exit(
             "private is not set, but the installed store is private. Set private=true. To make the"
             " store public, set private=false."

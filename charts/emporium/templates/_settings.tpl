@@ -15,6 +15,17 @@ the port. */}}
 {{- end -}}
 {{- end }}
 
+{{/* Not empty if the store is private. */}}
+{{- define "emporium.private" -}}
+{{- $default := and (eq .Values.edition "shop") (not .Values.faults) -}}
+{{- if ternary .Values.private $default (kindIs "bool" .Values.private) }}true{{ end -}}
+{{- end }}
+
+{{/* Not empty if the store is public only because `private` is not set. */}}
+{{- define "emporium.publicByDefault" -}}
+{{- if not (or (kindIs "bool" .Values.private) (include "emporium.private" .)) }}true{{ end -}}
+{{- end }}
+
 {{- define "emporium.settings" -}}
 {{- $v := .root.Values -}}
 {{- $group := has .role (list "catalog" "order") -}}
@@ -85,8 +96,8 @@ EMPORIUM_ORDERS_PRIVATE: {{ or $v.order.private (eq $v.edition "shop") | quote }
 {{- if $v.order.needsToken }}
 EMPORIUM_ORDERING_NEEDS_TOKEN: "true"
 {{- end }}
-{{- if $v.private }}
-EMPORIUM_PRIVATE: "true"
+{{- if or $v.private (eq $v.edition "shop") }}
+EMPORIUM_PRIVATE: {{ include "emporium.private" .root | default "false" | quote }}
 {{- end }}
 EMPORIUM_FAULTS: {{ $v.faults | quote }}
 EMPORIUM_LOG_LEVEL: {{ $v.logLevel | quote }}

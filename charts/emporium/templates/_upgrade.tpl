@@ -117,16 +117,22 @@ Then repeat this upgrade, without an automatic rollback (--atomic).
 return to fenced images, and a value left at true would finalize the next release immediately. A
 level that an earlier revision requested can stay. */}}
 {{- define "emporium.checkFinalize" -}}
-{{- $level := include "emporium.finalizeLevel" . -}}
 {{- with $wanted := .Values.upgrade.finalize -}}
+{{- $level := include "emporium.finalizeLevel" $ -}}
+{{- $old := dict -}}
 {{- range splitList " " (include "emporium.roles" $) -}}
-{{- $role := dict "root" $ "role" . -}}
-{{- $old := include "emporium.installed" $role | fromJson -}}
-{{- $new := include "emporium.image" $role -}}
-{{- $raises := or (not $level) (gt (int $level) (int $old.finalize)) -}}
+{{- $_ := set $old . (include "emporium.installed" (dict "root" $ "role" .) | fromJson) -}}
+{{- end -}}
+{{- /* The archivers run the client's image. */ -}}
+{{- range lookup "apps/v1" "Deployment" $.Release.Namespace (include "emporium.roleName" (dict "root" $ "role" "archive")) | dig "spec" "template" "spec" "containers" list -}}
+{{- if eq .name "archive" }}{{ $_ := set $old "client" (dict "image" .image "finalize" $old.catalog.finalize) }}{{ end -}}
+{{- end -}}
+{{- range $role, $installed := $old -}}
+{{- $new := include "emporium.image" (dict "root" $ "role" $role) -}}
+{{- $raises := or (not $level) (gt (int $level) (int $installed.finalize)) -}}
 {{- /* Admission webhooks may rewrite the registry. */ -}}
-{{- if and $raises $old.image (ne (base $old.image) (base $new)) -}}
-{{- fail (printf "upgrade.finalize is %v, but this upgrade replaces %s with %s. Finalizing cannot be undone, so upgrade with --set upgrade.finalize=false first, check the store, and then upgrade again with --set upgrade.finalize=%v" $wanted $old.image $new $wanted) -}}
+{{- if and $raises $installed.image (ne (base $installed.image) (base $new)) -}}
+{{- fail (printf "upgrade.finalize is %v, but this upgrade replaces %s with %s. Finalizing cannot be undone, so upgrade with --set upgrade.finalize=false first, check the store, and then upgrade again with --set upgrade.finalize=%v" $wanted $installed.image $new $wanted) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

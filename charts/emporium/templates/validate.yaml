@@ -48,15 +48,19 @@
 {{- if and $installed.pods (ne (eq $edition "shop") (eq $v.edition "shop")) }}
 {{- include "emporium.refuseChange" (dict "path" "edition" "new" $v.edition "old" $edition "default" "bookstore" "why" "which cannot change" "installed" $installed) }}
 {{- end }}
-{{- if and (dig "env" "EMPORIUM_PRIVATE" "" $installed) (kindIs "invalid" $v.private) }}
-{{- fail "private is not set, but the installed store is private. Set private=true, or upgrade with --reset-then-reuse-values. To make the store public, set private=false" }}
-{{- end }}
 {{- if and (ne (int $v.priceDecimals) 2) (ne $v.edition "shop") }}
 {{- fail (printf "priceDecimals is %d: edition %s supports only 2. Set edition=shop" (int $v.priceDecimals) $v.edition) }}
 {{- end }}
 {{- $decimals := dig "env" "EMPORIUM_PRICE_DECIMALS" "2" $installed | int }}
 {{- if and $installed (ne $decimals (int $v.priceDecimals)) }}
 {{- include "emporium.refuseChange" (dict "path" "priceDecimals" "new" (int $v.priceDecimals) "old" $decimals "default" 2 "why" "and a change would alter the value of every price" "installed" $installed) }}
+{{- end }}
+{{- $wasPrivate := eq (dig "env" "EMPORIUM_PRIVATE" "" $installed) "true" }}
+{{- if and $wasPrivate (include "emporium.publicByDefault" .) }}
+{{- fail "private is not set, but the installed store is private. Set private=true, or upgrade with --reset-then-reuse-values. To make the store public, set private=false" }}
+{{- end }}
+{{- if and $installed (not $wasPrivate) (not $v.private) (include "emporium.private" .) }}
+{{- fail "private is not set, so the shop would become private, but the installed shop is public. If visitors read its items without a token, set private=false; otherwise set private=true" }}
 {{- end }}
 {{- include "emporium.checkImages" . }}
 {{- include "emporium.checkTexts" . }}

@@ -143,18 +143,6 @@ tests:
       - matchRegexRaw:
           pattern: 'order.replicas\D+5\D+3'
 
-  - it: an archive that nothing restores is pointed out
-    set: {archive.url: s3://bucket/shop}
-    asserts:
-      - matchRegexRaw:
-          pattern: restore\.ifExists=true
-
-  - it: an archive that restores its store needs no note
-    set: {archive.url: s3://bucket/shop, restore.ifExists: true}
-    asserts:
-      - notMatchRegexRaw:
-          pattern: restore\.ifExists=true
-
   - it: a plain install first names the command that provides its images
     asserts:
       - matchRegexRaw:

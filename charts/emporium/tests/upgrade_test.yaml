@@ -9,6 +9,9 @@ kubernetesProvider:
     apps/v1/StatefulSet:
       gvr: {group: apps, version: v1, resource: statefulsets}
       namespaced: true
+    apps/v1/Deployment:
+      gvr: {group: apps, version: v1, resource: deployments}
+      namespaced: true
     v1/Pod:
       gvr: {version: v1, resource: pods}
       namespaced: true
@@ -88,6 +91,23 @@ kubernetesProvider:
             containers:
               - name: catalog
                 env: [{name: EMPORIUM_PRIVATE, value: "true"}]
+    - apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: bookstore-emporium-catalog, namespace: public-shop}
+      spec:
+        replicas: 0.0
+        template:
+          spec:
+            containers:
+              - name: catalog
+                env: [{name: EMPORIUM_EDITION, value: shop}]
+    - apiVersion: apps/v1
+      kind: Deployment
+      metadata: {name: bookstore-emporium-archive, namespace: old-archiver}
+      spec:
+        template:
+          spec:
+            containers: [{name: archive, image: localhost/emporium/client:0.7.0}]
 tests:
   - it: an outdated release must be stopped first
     template: validate.yaml
@@ -166,7 +186,7 @@ tests:
   - it: a shop can be upgraded
     template: validate.yaml
     release: {namespace: shop}
-    set: {edition: shop}
+    set: {edition: shop, private: true}
     asserts:
       - hasDocuments: {count: 0}
   - it: the prices of an installed shop keep their decimal places
@@ -202,3 +222,27 @@ tests:
     set: {private: false}
     asserts:
       - hasDocuments: {count: 0}
+  - it: a private shop needs no value
+    template: validate.yaml
+    release: {namespace: private}
+    set: {edition: shop}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: a public shop does not lock out its visitors by omission
+    template: validate.yaml
+    release: {namespace: public-shop}
+    set: {edition: shop}
+    asserts:
+      - failedTemplate: {errorPattern: "private=false"}
+  - it: a public shop can stay public
+    template: validate.yaml
+    release: {namespace: public-shop}
+    set: {edition: shop, private: false}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: no rollback can return to an archiver that lacks the level
+    template: validate.yaml
+    release: {namespace: old-archiver}
+    set: {archive.url: s3://bucket, upgrade.finalize: 8}
+    asserts:
+      - failedTemplate: {errorPattern: "client:0.7.0.*upgrade.finalize=false"}

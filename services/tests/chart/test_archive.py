@@ -143,14 +143,19 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
 
 
 @pytest.mark.parametrize(
-    ("source", "optional"), [("", True), (f"{URL}/", True), ("s3://other", False)]
+    ("given", "optional"),
+    [
+        ("restore.from=", True),
+        ("restore.ifExists=false", True),  # the reused values of 0.7.0 have it
+        (f"restore.ifExists=true,restore.from={URL}/", True),
+        ("restore.ifExists=true,restore.from=s3://other", False),
+    ],
 )
-def test_only_the_stores_own_archive_may_be_absent(source, optional):
-    """Nothing else differs from a plain restore."""
-    usual = f"--set=archive.url={URL},upgrade.finalize=true,restore.history={'0' * 16}-1"
-    usual += ",private=false"
-    documents = render(usual, f"--set=restore.ifExists=true,restore.from={source}")
-    plain = render(usual, f"--set=restore.from={source or URL}")
+def test_an_archive_restores_its_store(given, optional):
+    """Only the store's own archive may be absent. Nothing else differs from a plain restore."""
+    usual = f"--set=archive.url={URL},upgrade.finalize=true,private=false"
+    documents = render(usual, f"--set={given}")
+    plain = render(usual, f"--set=restore.from={given.partition('from=')[2] or URL}")
     pods = chart.pods(documents)
     (init,) = pods[CATALOG]["initContainers"]
     orders = addresses(10011, 3).replace("catalog", "order")
@@ -158,14 +163,23 @@ def test_only_the_stores_own_archive_may_be_absent(source, optional):
     assert chart.environment(init, "") == (variables if optional else {})
     init["env"] = []
     assert pods == chart.pods(plain)
-    assert connections(documents, "catalog") == connections(plain, "catalog") | {("order", 10011)}
+    more = {("order", 10011)} if optional else set()
+    assert connections(documents, "catalog") == connections(plain, "catalog") | more
 
 
-@pytest.mark.parametrize("value", ["null", "true", "false"])
-def test_the_restore_knows_whether_private_was_omitted(value):
+@pytest.mark.parametrize(
+    ("given", "omitted"),
+    [
+        ("private=null", True),
+        ("private=true", False),
+        ("private=false", False),
+        ("private=null,edition=shop", False),
+    ],
+)
+def test_the_restore_knows_whether_the_store_is_public_by_omission(given, omitted):
     """It then rejects the archive of a private store."""
-    (init,) = chart.pods(render(*BOTH, f"--set=private={value}"))[CATALOG]["initContainers"]
-    assert ("RESTORE_PRIVATE_UNSET" in chart.environment(init, "")) == (value == "null")
+    (init,) = chart.pods(render(*BOTH, f"--set={given}"))[CATALOG]["initContainers"]
+    assert ("RESTORE_PRIVATE_UNSET" in chart.environment(init, "")) == omitted
 
 
 def test_the_bucket_settings_reach_the_archiver_and_the_restore():
@@ -223,11 +237,6 @@ def test_only_the_needed_connections_are_allowed(given, ports):
     assert connections(documents, "catalog") == {("catalog", 9001), ("catalog", 10001), *outside}
 
 
-def test_the_catalog_reaches_the_bucket_only_for_a_restore():
-    """Archiving alone gives it no new destination."""
-    assert connections(render(f"--set=archive.url={URL}"), "catalog") == {("catalog", 9001)}
-
-
 def test_finalizing_waits_for_a_restore():
     """The values of a lost store may still have upgrade.finalize. Upgrades keep their limit."""
 
@@ -247,7 +256,10 @@ def test_finalizing_waits_for_a_restore():
         *("archive.endpoint=s3.example", "archive.endpoint=http://s3.example:99999"),
         *("archive.endpoint=http://s3.example:port", "archive.existingSecret=Keys"),
         *("restore.until=2026-03-01T12:00:00", "restore.until=2026-02-30T12:00:00Z"),
-        *("restore.history=--help", "restore.until=2026-03-01T12:00:00Z,restore.from="),
+        *(
+            "restore.history=--help",
+            "restore.until=2026-03-01T12:00:00Z,restore.from=,archive.url=",
+        ),
         "extraContainers[0].name=restore",
         "restore.ifExists=true,archive.url=,restore.from=",
     ],

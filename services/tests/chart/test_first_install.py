@@ -7,10 +7,7 @@ from tests.support.chart import CHART, of_kind, render
 
 SALE = f"--values={CHART / 'values-sale.yaml'}"
 ARCHIVE = "--set=archive.url=s3://tickets/sale"
-EVERY_POD = (
-    f"{ARCHIVE},restore.ifExists=true,backup.enabled=true,upgrade.finalize=true"
-    ",client.job.enabled=true"
-)
+EVERY_POD = f"{ARCHIVE},backup.enabled=true,upgrade.finalize=true,client.job.enabled=true"
 OPENSHIFT = "--api-versions=security.openshift.io/v1"
 IDS = ("runAsUser", "runAsGroup", "fsGroup")
 RELEASED_MIB = {
@@ -89,6 +86,21 @@ def test_the_sale_values_need_only_an_archive():
     """They give a private shop that archives its orders and restores itself."""
     with pytest.raises(ValueError, match=r"archive\.url=s3://"):
         render(SALE)
-    explicit = "--set=edition=shop,private=true,restore.ifExists=true"
+    explicit = "--set=edition=shop"
     assert render(SALE, ARCHIVE) == render(explicit, ARCHIVE)
     assert render(SALE, values={"archive": {"url": "s3://tickets/sale"}}) == render(SALE, ARCHIVE)
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ("edition=shop", "true"),
+        ("edition=shop,private=false", "false"),
+        ("edition=shop,faults=true", "false"),
+        ("edition=bookstore", None),
+    ],
+)
+def test_a_shop_is_private(given, expected):
+    """Its pods get the setting either way, because the images of 0.7.0 have another default."""
+    found = chart.containers(render(f"--set={given}")).values()
+    assert {chart.environment(each, "").get("EMPORIUM_PRIVATE") for each in found} == {expected}

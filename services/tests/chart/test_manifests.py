@@ -90,7 +90,9 @@ def test_network_policies_are_the_edges_of_the_design(
     name: str, cache: str, job: bool, everybody: bool
 ) -> None:
     """All connections that the roles need are allowed, and no others."""
-    allowed = edges_of(chart.example(name), cache)
+    # test_archive.py covers the connections of a restore.
+    documents = [each for each in chart.example(name) if "-restore" not in each["metadata"]["name"]]
+    allowed = edges_of(documents, cache)
     wanted = edges_of_the_design(cache, job=job, everybody=everybody)
     assert (allowed - wanted, wanted - allowed) == (set(), set())
 

@@ -118,9 +118,10 @@ def test_new_images_are_not_finalized_in_the_same_sync():
         shrunk(render("--set=image.tags.order=old"), finalizing)
 
 
-def test_a_finalized_level_can_stay_set():
-    """It cannot be raised together with the images."""
-    old, wanted = "--set=image.tags.order=old", render(values={"upgrade": {"finalize": 7}})
+@pytest.mark.parametrize("role", ["order", "client"])
+def test_a_finalized_level_can_stay_set(role):
+    """It cannot be raised together with the images. The archivers run the client's image."""
+    old, wanted = f"--set=image.tags.{role}=old", render(values={"upgrade": {"finalize": 7}})
     assert shrunk(render(old, "--set=upgrade.finalize=7"), wanted) is None
     for before in ("false", "true", "6"):
         with pytest.raises(SystemExit, match=r"upgrade\.finalize"):
@@ -133,6 +134,10 @@ def test_only_an_explicit_value_makes_a_private_store_public():
     assert shrunk(private, private) is shrunk(private, render("--set=private=false")) is None
     with pytest.raises(SystemExit, match="private=true"):
         shrunk(private, render())
+    shop = render("--set=edition=shop")
+    assert shrunk(shop, shop) is None
+    with pytest.raises(SystemExit, match="private=true"):
+        shrunk(shop, render("--set=edition=shop,faults=true"))
 
 
 @pytest.mark.parametrize(

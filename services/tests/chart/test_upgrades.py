@@ -132,7 +132,7 @@ def test_other_tags_are_accepted(tag):
 
 def test_the_previous_image_has_every_program():
     """Reused values may pin it."""
-    options = "--set=backup.enabled=true,archive.url=s3://books,restore.ifExists=true"
+    options = "--set=backup.enabled=true,archive.url=s3://books"
     pods = chart.pods(render(options, "--set=upgrade.finalize=true,client.job.enabled=true"))
     programs = set(re.findall(r"'-m', '([\w.]+)'", str(pods)))
     assert len(programs) == 7

@@ -21,7 +21,15 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 
 {{/* The archive that empty volumes are restored from, if any. */}}
 {{- define "emporium.restoreSource" -}}
-{{- .Values.restore.from | default (ternary .Values.archive.url "" .Values.restore.ifExists) -}}
+{{- .Values.restore.from | default .Values.archive.url -}}
+{{- end }}
+
+{{/* Not empty if a new store starts when that archive is empty. An archive that restore.from names
+must exist, unless it is the store's own and restore.ifExists is set. */}}
+{{- define "emporium.restoreIsOptional" -}}
+{{- $restore := .Values.restore -}}
+{{- $own := eq (trimSuffix "/" $restore.from) (trimSuffix "/" .Values.archive.url) -}}
+{{- if or (not $restore.from) (and $own $restore.ifExists) }}true{{ end -}}
 {{- end }}
 
 {{/* The catalog's init container. The order group needs none, because it copies the catalog's ledger. */}}
@@ -29,11 +37,10 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 {{- $v := .Values -}}
 {{- $peers := include "emporium.addresses" (dict "root" . "role" "catalog" "offset" $v.ports.healthOffset) -}}
 {{- $source := include "emporium.restoreSource" . -}}
-{{- /* Only the store's own archive may be absent. */ -}}
-{{- $optional := and $v.restore.ifExists (eq (trimSuffix "/" $source) (trimSuffix "/" $v.archive.url)) -}}
 {{- $orders := include "emporium.addresses" (dict "root" . "role" "order" "offset" $v.ports.healthOffset) -}}
-{{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true") (dict "name" "RESTORE_ORDER" "value" $orders)) list $optional -}}
-{{- if kindIs "invalid" $v.private }}{{ $env = append $env (dict "name" "RESTORE_PRIVATE_UNSET" "value" "true") }}{{ end -}}
+{{- $env := list -}}
+{{- if include "emporium.restoreIsOptional" . }}{{ $env = list (dict "name" "RESTORE_IF_EXISTS" "value" "true") (dict "name" "RESTORE_ORDER" "value" $orders) }}{{ end -}}
+{{- if include "emporium.publicByDefault" . }}{{ $env = append $env (dict "name" "RESTORE_PRIVATE_UNSET" "value" "true") }}{{ end -}}
 {{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $source) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
 {{- with $v.archive.url }}{{ $command = concat $command (list "--archive" (include "emporium.literal" .)) }}{{ end -}}
 {{- with $v.restore.until }}{{ $command = concat $command (list "--until" .) }}{{ end -}}
@@ -93,11 +100,11 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 {{- include "emporium.checkText" (dict "path" "restore.history" "text" $v.restore.history "form" "^[0-9a-f]{16}-[0-9]+$" "allowed" "must be a history ID from the restore's log, such as 0123456789abcdef-1") -}}
 {{- $source := include "emporium.restoreSource" . -}}
 {{- if and $v.restore.ifExists (not $source) -}}
-{{- fail "restore.ifExists is true, but archive.url is empty. Set archive.url=s3://BUCKET/PREFIX; see docs/operating/archive.md" -}}
+{{- fail "restore.ifExists is true, so the store needs an archive. Set archive.url=s3://BUCKET/PREFIX; see docs/operating/archive.md" -}}
 {{- end -}}
 {{- range $key, $text := pick $v.restore "until" "history" -}}
 {{- if and $text (not $source) -}}
-{{- fail (printf "restore.%s is %q, but restore.from is empty: set both or neither" $key $text) -}}
+{{- fail (printf "restore.%s is %q, but there is no archive to restore: set restore.from" $key $text) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

@@ -71,7 +71,7 @@ spec:
         - protocol: TCP
           port: {{ $health }}
     {{- include "emporium.archiveEgress" . | nindent 4 }}
-{{- if $v.restore.ifExists }}
+{{- if include "emporium.restoreIsOptional" . }}
 {{- $order := dict "root" . "role" "order" }}
 {{- $health = add $v.order.port $v.ports.healthOffset }}
     # It also asks whether the order group has more than the archive.

@@ -27,7 +27,7 @@ data:
   {{- with include "emporium.finalizeLevel" . }}
   LEVEL: {{ quote . }}
   {{- end }}
-  {{- if .Values.private }}
+  {{- if include "emporium.private" . }}
   PRIVATE: "true"
   {{- end }}
   HOOKS: {{ toJson $hooks | sha256sum | quote }}

@@ -31,7 +31,7 @@ spec:
 {{- /* The PreSync Job compares these two with sync-record.yaml of the previous sync. */}}
 {{- define "emporium.syncImages" -}}
 {{- $images := list -}}
-{{- range list "frontend" "cache" "catalog" "order" -}}
+{{- range list "frontend" "cache" "catalog" "order" "client" -}}
 {{- $images = append $images (include "emporium.image" (dict "root" $ "role" .) | base) -}}
 {{- end -}}
 {{- join ", " $images -}}
@@ -62,8 +62,8 @@ spec:
 {{- $oldest := dict "name" "OLDEST_RELEASE" "value" (include "emporium.oldestRelease" .) }}
 {{- $advice := dict "name" "FULL_STOP_ADVICE" "value" (include "emporium.fullStopAdvice" .) }}
 {{- $_ = set $container "env" (concat $container.env (list $oldest $advice)) }}
-{{- if kindIs "bool" .Values.private }}
-{{- $_ = set $container "env" (append $container.env (dict "name" "PRIVATE_IS_SET" "value" "true")) }}
+{{- if include "emporium.publicByDefault" . }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "PUBLIC_BY_DEFAULT" "value" "true")) }}
 {{- end }}
 {{- if .Values.upgrade.finalize }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}

@@ -60,7 +60,6 @@ _REJOINS: Final = "Not restoring: the store is running, and this replica recover
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
-_PUBLIC: Final = "the restored store is not private; if the lost store was, set private=true"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods can reach its server and may list and read it. The restore is"
@@ -218,9 +217,6 @@ def _restore(given: argparse.Namespace) -> str:
         record_private(data, private=False)
         place(data, replace(found.backup.catalog, group=_OWN), table)
     warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
-    # The lost store may have been private: the chart of 0.5.0 did not archive that setting.
-    if given.private_unset:
-        warnings.append(_PUBLIC)
     return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
 
 
