@@ -50,6 +50,11 @@ class Control:
         self._clients = 0
         self._number = 0
 
+    def stop(self) -> None:
+        """Stop any lesson and the load."""
+        self.lessons.stop()
+        self.load.run(0)
+
     def operator_tokens(self) -> list[str]:
         """Return the valid operator tokens, or an empty list if their file is unreadable. Each call
         reads the file, because tokens can be rotated while `emporium up` runs."""
@@ -186,10 +191,10 @@ class ControlServer(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self, control: Control, token: str) -> None:
-        """Listen on a free port of this machine's loopback. `token` is accepted while the
-        operator's token file is unreadable."""
-        super().__init__((HOST, 0), _ControlHandler)
+    def __init__(self, control: Control, token: str, port: int = 0) -> None:
+        """Listen on this machine's loopback, by default on a free port. `token` is accepted while
+        the operator's token file is unreadable."""
+        super().__init__((HOST, port), _ControlHandler)
         self.control, self.token = control, token
         self._thread = threading.Thread(
             target=self.serve_forever, args=(STOP_POLL_S,), name="control", daemon=True
@@ -206,8 +211,7 @@ class ControlServer(ThreadingHTTPServer):
 
     def stop(self) -> None:
         """Stop any lesson and the load, and close the port."""
-        self.control.lessons.stop()
-        self.control.load.run(0)
+        self.control.stop()
         if self._thread.is_alive():
             self.shutdown()
         self.server_close()

@@ -18,7 +18,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, cast
 
-import emporium
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
 from emporium.core.contracts.roles import GROUPS, ROLES
 from emporium.core.ops import files
@@ -40,6 +39,7 @@ from emporium.local.https import offset as https_offset
 from emporium.local.interrupts import shielded
 from emporium.local.layout import HEALTH_OFFSET, INTERNAL_OFFSET, Endpoint, Plan
 from emporium.local.processes import ProcessKey
+from emporium.local.renewal import PACKAGE_ROOT, PROGRAM
 
 _SERVE_MODULE = "emporium.http.serve"
 SERVE = (sys.executable, "-m", _SERVE_MODULE)
@@ -54,6 +54,7 @@ HARMLESS_SIGNALS = frozenset("HUP USR1 USR2 STOP TSTP CONT WINCH CHLD URG TTIN T
 KILL_WAIT_S = 5.0  # how long to wait for a killed process to exit
 LOG_BYTES, LOGS_KEPT = 8 * 1024 * 1024, 2  # per process: rotation size, and rotated files kept
 TAIL_LINES = 12  # log lines shown when a process dies at startup
+_RELEASE = {"level": levels.NEWEST, "program": PROGRAM}  # describes the supervisor in the run file
 
 _Child = subprocess.Popen[bytes] | Fork
 
@@ -133,12 +134,25 @@ class Launcher:
             self.folder.events_file.unlink(missing_ok=True)
             me = processes.key_of(os.getpid())
             started = {"supervisor": _key_as_json(me), "processes": {}, "killed": []}
-            self._write(
-                self._own()
-                | started
-                | {"restart": restart, "level": levels.NEWEST, "format": FORMAT}
-            )
+            self._write(self._own() | started | _RELEASE | {"restart": restart, "format": FORMAT})
             self._prepared = True
+
+    def take_over(self) -> None:
+        """Continue as the supervisor after a renewal (see `renewal`). Raises LocalError unless this
+        process was the supervisor before."""
+        with self.folder.locked(), shielded():
+            if self.supervisor() != processes.key_of(os.getpid()):
+                raise LocalError(f"this process does not supervise {self.folder.root}")
+            self._write(self._own() | _RELEASE)
+            self._prepared, self._started = True, self.keys()
+
+    def successor(self) -> dict[str, Any] | None:
+        """The program that the supervisor is asked to become (see `renewal`)."""
+        return self._read_run_file().get("successor")
+
+    def restarts_crashed(self) -> bool:
+        """Whether the supervisor restarts crashed processes."""
+        return bool(self._read_run_file().get("restart"))
 
     def _own(self) -> dict[str, Any]:
         return {
@@ -212,7 +226,7 @@ class Launcher:
     def restarts_with_other_code(self) -> bool:
         """Whether a running `emporium up` restarts crashed processes, and belongs to another
         release. Releases are compared by the highest feature level that they support."""
-        restarts = bool(self._read_run_file().get("restart")) and self.supervisor() is not None
+        restarts = self.restarts_crashed() and self.supervisor() is not None
         return restarts and self.supervisor_level() != levels.NEWEST
 
     def key(self, name: str) -> ProcessKey:
@@ -243,8 +257,7 @@ class Launcher:
         """The environment for an endpoint's process. It inherits all variables except `EMPORIUM_*`,
         which come from the plan."""
         inherited = {k: v for k, v in os.environ.items() if not k.startswith("EMPORIUM_")}
-        package = str(Path(emporium.__file__).resolve().parent.parent)
-        paths = [package, *filter(None, inherited.get("PYTHONPATH", "").split(os.pathsep))]
+        paths = [PACKAGE_ROOT, *filter(None, inherited.get("PYTHONPATH", "").split(os.pathsep))]
         inherited["PYTHONPATH"] = os.pathsep.join(str(Path(path).resolve()) for path in paths)
         inherited["PYTHONUNBUFFERED"] = "1"
         settings = {

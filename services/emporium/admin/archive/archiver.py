@@ -37,6 +37,7 @@ from emporium.core.contracts.messages.archive import (
     ROLLED_BACK,
     ReadRows,
     RowPage,
+    archiver_id,
 )
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.contracts.messages.missing_orders import PROCEDURE
@@ -44,6 +45,7 @@ from emporium.core.contracts.rules.attribute_kinds import time_text
 from emporium.core.ledger.sales import orders_in
 from emporium.core.ops.terminal import plural
 from emporium.core.replication import wire
+from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.snapshots.proofs import RowProof
 from emporium.local.errors import LocalError
 
@@ -87,7 +89,7 @@ class Archiver:
         self._reads_ahead = False
         self._is_tested = False
         self._maintenance: Maintenance | None = None
-        self._id, self._failures = secrets.token_hex(8), 0
+        self._id, self._failures = archiver_id(secrets.token_hex(8), levels.NEWEST), 0
         self._problems = dict.fromkeys(_DUTIES, "")
         self._announced: History | None = None
         self._compared: History | None = None

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from emporium.admin.local_store.environment import check_settings
 from emporium.core.ops.telemetry.scrape import read_release
-from emporium.local import https, processes
+from emporium.local import https, processes, renewal
 from emporium.local.errors import LocalError
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
 from emporium.local.layout import Endpoint
@@ -55,15 +55,30 @@ def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None
 
 
 def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: Report) -> None:
-    """Restart the processes that are not serving. Then restart the others one at a time, each only
-    once its peers are ready."""
+    """Renew `emporium up` if it runs another installation, and restart the processes that are not
+    serving. Then restart the others one at a time, each only once its peers are ready."""
     require_rolling_upgrade(launcher)
     _check_can_start(launcher, names)
+    _renew_supervisor(launcher, report, warn)
     serving = [name for name in names if _serves(launcher, name)]
     _restart(launcher, [name for name in names if name not in serving], report)
     for name in serving:
         _require_peers(launcher, name, report, warn)
         _restart(launcher, [name], report)
+
+
+def _renew_supervisor(launcher: Launcher, report: Report, warn: Report) -> None:
+    folder, supervisor = launcher.folder, launcher.supervisor()
+    if supervisor is None or (program := renewal.program_of(folder)) == renewal.PROGRAM:
+        return
+    if program is None:
+        warn(
+            "`emporium up` is too old to be renewed while it runs; complete the upgrade with"
+            f" {folder.command('down')}, then {folder.command('up')}"
+        )
+    else:
+        renewal.renew(folder, supervisor)
+        report(f"`emporium up` (pid {supervisor.pid}) now runs this installation")
 
 
 def _check_can_start(launcher: Launcher, names: list[str]) -> None:

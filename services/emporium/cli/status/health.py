@@ -14,7 +14,6 @@ from emporium.core.contracts.health.store_health import FrontendHealth, HealthPr
 from emporium.core.contracts.health.verdict import diagnose
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
 from emporium.core.contracts.roles import GROUPS
-from emporium.core.replication.feature_levels import levels
 
 NOT_SELLING: Final = "not_selling"
 """The kind of problem for a frontend that cannot sell while another frontend can."""
@@ -69,28 +68,6 @@ def assess(
     responding = any(each.state == "up" for each in frontends)
     reason = "the frontends do not report their health" if responding else "no frontend responds"
     return StoreHealth(selling=None, reason=reason, problems=problems)
-
-
-def with_restart_advice(
-    health: StoreHealth, reports: list[ProcessReport], command: Callable[[str], str]
-) -> StoreHealth:
-    """Advise restarting the frontends that cannot reach a leader, unless the replicas show another
-    cause. This is for a store whose `emporium up` runs another release: once it is finalized, it
-    rejects the frontends that `up` starts."""
-    cut_off = [each for each in reports if each.role == "frontend" and each.serving is False]
-    replicas = [each for each in reports if each.role in GROUPS]
-    finalized = any(each.feature_level == levels.NEWEST for each in replicas)
-    if not cut_off or not finalized or assess(replicas, command).selling is False:
-        return health
-    restart = command(" ".join(["restart", *(f"frontend-{each.id}" for each in cut_off)]))
-    first = f"`emporium up` may have restarted a frontend with another release. Run {restart}."
-    problems = tuple(
-        replace(each, remedy=f"{first} If that does not help: {each.remedy}")
-        if each.kind in ("cannot_sell", NOT_SELLING)
-        else each
-        for each in health.problems
-    )
-    return replace(health, problems=problems)
 
 
 def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:

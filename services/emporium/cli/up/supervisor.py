@@ -15,6 +15,7 @@ from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.files import HIGH_WATER_MARK
 from emporium.core.ops.watched_files import identity
 from emporium.core.storage.high_water_mark import read_slots
+from emporium.local import renewal
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
@@ -39,15 +40,17 @@ class Supervisor:
         *,
         restart: bool = False,
         on_states: Callable[[dict[str, str]], None] = lambda _: None,
+        before_renewal: Callable[[], None] = lambda: None,
     ) -> None:
         """Report on `console`; with `restart`, start crashed processes again. `on_states` gets the
-        states of all processes after each check."""
+        states of all processes after each check. `before_renewal` must stop the child processes
+        that are not in the run file."""
         self.launcher = launcher
         self.console = console
         self.states = {endpoint.name: "up" for endpoint in launcher.plan.endpoints}
         self.primaries: dict[str, tuple[int, int]] = {}  # by role: epoch and id
         self._restart = restart
-        self._on_states = on_states
+        self._on_states, self._before_renewal = on_states, before_renewal
         self._restarts = Restarts()
         # The identity of each process, in the sequence of `states`. Empty until run.json, which
         # lists the running processes, has been read, and after a failed attempt to read it.
@@ -73,6 +76,9 @@ class Supervisor:
         """Check the processes once, and optionally the primaries. Raises LocalError."""
         if not self._still_up() or (primaries and self._run_file_changed()):
             self._check_processes()
+            if successor := self.launcher.successor():
+                self._before_renewal()
+                renewal.become(self.launcher.folder, successor)
         self._restart_due()
         self._on_states(self.states)
         if primaries:

@@ -134,6 +134,14 @@ class Prefetching(ABC):
         the events, if the step has more than one."""
 
 
+class HasReaders(ABC):
+    """A service whose state is also read by processes that have no stream to the replica."""
+
+    @abstractmethod
+    def with_readers(self, context: Context, request: fx.LevelRequest) -> fx.LevelRequest:
+        """Add those processes to a request to raise the feature level."""
+
+
 class GroupMember(ABC):
     """A context in which a service can end its replica's leadership and read the voters' clocks."""
 
@@ -188,6 +196,7 @@ class Node(Timed, GroupMember, HasProofs):
             fx.CallReply: service.called,
             fx.Pushed: service.pushed,
             fx.Seen: self._seen,
+            fx.LevelRequest: self._level_request,
         }
 
     def step(self, events: Sequence[object], now: float, clock: int) -> fx.Effects:
@@ -233,6 +242,11 @@ class Node(Timed, GroupMember, HasProofs):
     def _seen(self, context: Context, seen: fx.Seen) -> None:
         self.core.handle(seen)
         self.service.seen(context, seen)
+
+    def _level_request(self, context: Context, request: fx.LevelRequest) -> None:
+        if isinstance(self.service, HasReaders):
+            request = self.service.with_readers(context, request)
+        self.core.handle(request)
 
     def _go_on(self) -> None:
         """Advance the core again if proposals, reads or results are waiting to be exchanged."""

@@ -176,12 +176,14 @@ class Request:
 @dataclass(frozen=True, slots=True)
 class LevelRequest:
     """A request to raise the feature level (`RaiseLevel`). `supported` maps the name of each
-    connected process to the highest level that it supports."""
+    connected process to the highest level that it supports. `absent` names the processes outside
+    the group that should be connected, but are not."""
 
     correlation_id: object
     level: int
     dry_run: bool
     supported: dict[str, int]
+    absent: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,7 +73,7 @@ from emporium.core.contracts.rules.extended import released_type
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
 from emporium.core.contracts.rules.plain_purchases import as_cart
 from emporium.core.node.bugs import prefetch_safely
-from emporium.core.node.node import Context
+from emporium.core.node.node import Context, HasReaders
 from emporium.core.node.pending_requests import (
     Background,
     CallReplica,
@@ -137,7 +137,7 @@ class _Attempt(Struct):
         return _asked(self.message).request_id
 
 
-class CatalogService:
+class CatalogService(HasReaders):
     """The catalog's implementation of `node.node.Service`."""
 
     def __init__(
@@ -249,6 +249,10 @@ class CatalogService:
 
     def seen(self, context: Context, seen: Seen) -> None:
         """Ignore the heartbeats of other groups, because the catalog never calls their replicas."""
+
+    def with_readers(self, context: Context, request: fx.LevelRequest) -> fx.LevelRequest:
+        """See `HasReaders`."""
+        return self._archive.with_archivers(context, request) if self._archive else request
 
     def tick(self, context: Context) -> None:
         """Propose what is due, time out requests, and stream the newly visible ledger rows."""

@@ -10,7 +10,7 @@ from emporium.cli.selection.connection import frontends_of
 from emporium.cli.selection.options import ONE_URL, add_routes, is_remote
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, folder_of
-from emporium.cli.shared.other_release import warn_if_up_runs_another_release
+from emporium.cli.shared.other_release import require_current_up, warn_if_up_runs_another_release
 from emporium.local.launcher import Launcher
 
 
@@ -40,7 +40,10 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     """Print the store's feature level. For `finalize`, raise the level first."""
     frontends = frontends_of(arguments)
     if not is_remote(arguments):
-        warn_if_up_runs_another_release(Launcher.running(folder_of(arguments)))
+        launcher = Launcher.running(folder_of(arguments))
+        if arguments.action == "finalize":
+            require_current_up(launcher)
+        warn_if_up_runs_another_release(launcher)
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)
         command = advice.complete("`emporium edit-item ROOM --capacity N`")

@@ -62,10 +62,7 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
 
 def _read_local(launcher: Launcher) -> _Status:
     folder, reports = launcher.folder, table.read_reports(launcher)
-    health = status_health.assess(reports, folder.command)
-    if launcher.restarts_with_other_code():
-        health = status_health.with_restart_advice(health, reports, folder.command)
-    return str(folder.root), reports, health
+    return str(folder.root), reports, status_health.assess(reports, folder.command)
 
 
 def _read_remote(arguments: argparse.Namespace) -> _Status:

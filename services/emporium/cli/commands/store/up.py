@@ -4,10 +4,12 @@ import argparse
 import contextlib
 import shlex
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from emporium.admin.archive.local_store import place_end
 from emporium.admin.inspect.replay import has_sales
+from emporium.admin.local_store.description import store_in
 from emporium.cli.shared import archive
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.item_files import add_item_options
@@ -31,10 +33,12 @@ from emporium.core.ops.config.arguments import whole_number
 from emporium.core.ops.config.settings import SETTINGS, Address
 from emporium.core.ops.random_ids import new_request_id
 from emporium.core.ops.terminal import plural
+from emporium.core.ops.version import VERSION
 from emporium.editions.design_names import PRESETS
 from emporium.lab.control import Control, ControlServer
-from emporium.local import https
+from emporium.local import https, renewal
 from emporium.local.failback import wait_for_preferred_leaders
+from emporium.local.folder import StoreFolder
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
@@ -79,6 +83,7 @@ def register(commands: Commands) -> None:
         help="restart crashed processes with exponential backoff, except those stopped by"
         " `emporium kill` (default: true)",
     )
+    parser.add_argument(renewal.RENEWED, action="store_true", help=argparse.SUPPRESS)
     parser.set_defaults(run=up)
 
 
@@ -117,6 +122,8 @@ def _add_exercises(parser: argparse.ArgumentParser) -> None:
 def up(arguments: argparse.Namespace, console: Console) -> int:
     """Start a store, wait until it is ready, and supervise it until an interrupt stops it."""
     folder = folder_of(arguments)
+    if arguments.renewed:
+        return _take_over(folder, console)
     requested = requested_store(arguments, folder)
     launcher = Launcher(folder, requested.plan)
     with (
@@ -125,10 +132,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
         folder.removed_on_failure(keep=lambda: has_sales(folder)),
     ):
         launcher.prepare(restart=arguments.restart)
-        control = Control(launcher)
-        server = ControlServer(control, folder.token())
-        ending, archiving = ".", contextlib.ExitStack()
-        try:
+        server = ControlServer(Control(launcher), folder.token())
+        with _until_stopped(launcher, console, server) as archiving:
             folder.archive_result_file.unlink(missing_ok=True)
             launcher.record_setting("SUPERVISOR", server.address)
             server.start()
@@ -143,21 +148,58 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
                 place_end(target, folder, lambda line: console.line(line, "yellow"))
             _start(launcher, console, requested)
             archiving.enter_context(archive.while_up(launcher, requested.design, console))
-            console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
-            Supervisor(
-                launcher, console, restart=arguments.restart, on_states=control.update
-            ).watch()
-        except KeyboardInterrupt:
-            ending = DATA_STAYS
-            console.line()
-            console.line("Stopping …")
-        finally:
-            server.stop()
-            # Wait for the archiver to finish. A second Ctrl-C skips this wait.
-            with contextlib.suppress(KeyboardInterrupt):
-                archiving.close()
-            stop_processes(launcher, console, ending)
+            _supervise(launcher, console, server.control)
     return 0
+
+
+def _take_over(folder: StoreFolder, console: Console) -> int:
+    """Supervise and archive the running store that this process had before its renewal."""
+    launcher, design = Launcher.running(folder), str(store_in(folder).get("like", ""))
+    launcher.take_over()
+    port = int(dict(launcher.plan.settings)["SUPERVISOR"].rpartition(":")[2])
+    server = ControlServer(Control(launcher), folder.token(), port)
+    with (
+        stop_signals_interrupt(),
+        lossy_output(console),
+        _until_stopped(launcher, console, server) as archiving,
+    ):
+        renewal.accept_stop_signals()
+        server.start()
+        console.line(f"`emporium up` now runs release {VERSION}.", "green")
+        archiving.enter_context(archive.while_up(launcher, design, console))
+        _supervise(launcher, console, server.control)
+    return 0
+
+
+@contextlib.contextmanager
+def _until_stopped(
+    launcher: Launcher, console: Console, server: ControlServer
+) -> Iterator[contextlib.ExitStack]:
+    """Stop the store after the block, which an interrupt ends. Yields a stack for the archiver."""
+    ending, archiving = ".", contextlib.ExitStack()
+    try:
+        yield archiving
+    except KeyboardInterrupt:
+        ending = DATA_STAYS
+        console.line()
+        console.line("Stopping …")
+    finally:
+        server.stop()
+        # Wait for the archiver to finish. A second Ctrl-C skips this wait.
+        with contextlib.suppress(KeyboardInterrupt):
+            archiving.close()
+        stop_processes(launcher, console, ending)
+
+
+def _supervise(launcher: Launcher, console: Console, control: Control) -> None:
+    console.line(f"Ctrl-C or {launcher.folder.command('down')} stops the store.")
+    Supervisor(
+        launcher,
+        console,
+        restart=launcher.restarts_crashed(),
+        on_states=control.update,
+        before_renewal=control.stop,
+    ).watch()
 
 
 def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> None:

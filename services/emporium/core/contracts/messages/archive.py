@@ -11,6 +11,19 @@ MAX_PROBLEM: Final = 200
 ROLLED_BACK: Final = "the store may be missing orders"
 """The prefix of the archive problem that reports a rollback, which has its own remedy. Other
 processes recognize the problem by this text, which must therefore never change."""
+_LEVEL: Final = "-level-"
+
+
+def archiver_id(name: str, level: int) -> str:
+    """The id of an archiver that reads rows up to this feature level. The level is part of the id,
+    because the catalog of release 0.7.0 rejects a report with another field."""
+    return f"{name}{_LEVEL}{level}"
+
+
+def level_of_archiver(archiver: str) -> int:
+    """The level in an archiver's id, or 0 if it has none."""
+    level = archiver.partition(_LEVEL)[2]
+    return int(level) if level.isdecimal() else 0
 
 
 class StoreInfo(Struct, frozen=True):
@@ -37,7 +50,7 @@ class ReadRows(Struct, frozen=True):
     last: int = 0
     report: bool = False
     problem: str = ""
-    archiver: str = ""  # the sender's id
+    archiver: str = ""  # the sender's `archiver_id`
     uploading: bool = False  # the archive grows despite the `problem`
     # Log time of the archiver's last successful verification of the archive, or 0.
     verified: int = 0

@@ -51,7 +51,8 @@ class LevelChange:
                 f"{role}-{voter}"
                 for voter in replica.voters.ids
                 if voter not in alive or f"{role}-{voter}" not in supported
-            ),
+            )
+            + request.absent,
         )
 
     def _append(self, level: int) -> None:

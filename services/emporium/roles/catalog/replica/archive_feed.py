@@ -4,15 +4,16 @@ The lag is measured by the leader instead of an archiver, so that the metric kee
 every archiver is dead.
 """
 
+import dataclasses
 from typing import Final
 
 from msgspec.structs import replace
 
-from emporium.core.contracts.messages.archive import ReadRows, RowPage, StoreInfo
+from emporium.core.contracts.messages.archive import ReadRows, RowPage, StoreInfo, level_of_archiver
 from emporium.core.contracts.rules.limits import LINEARIZABLE
 from emporium.core.node.node import Context
 from emporium.core.node.pending_requests import HeldReply, ReadState, Steps, not_leader, unread
-from emporium.core.replication.effects import READY, Request
+from emporium.core.replication.effects import READY, LevelRequest, Request
 from emporium.roles.catalog.state_machine import CatalogState
 
 PAGE_ROWS: Final = 2_048
@@ -22,6 +23,7 @@ GONE_MS: Final = 30_000
 """How long an archiver's report is valid. This is long because an archiver may have to wait for a
 request to time out before it can report again."""
 MAX_ARCHIVERS: Final = 16
+_ARCHIVER: Final = "archiver"  # their name among the processes that block an upgrade
 
 
 def page_of(
@@ -102,6 +104,15 @@ class ArchiveFeed:
         return {
             name: (each, at) for name, (each, at) in self._reports.items() if now - at < GONE_MS
         }
+
+    def with_archivers(self, context: Context, request: LevelRequest) -> LevelRequest:
+        """Add the oldest archiver to the processes that must support a new feature level. If none
+        reports, the level must wait too, because an old archiver may only be stalled."""
+        self.tick(context)
+        if supported := [level_of_archiver(each) for each in self._recent(context.now)]:
+            oldest = {_ARCHIVER: min(supported)}
+            return dataclasses.replace(request, supported=request.supported | oldest)
+        return dataclasses.replace(request, absent=(_ARCHIVER,))
 
     def status(self) -> dict[str, object]:
         """The archive's metrics. The lag is the age of the oldest row that the archive lacks. While

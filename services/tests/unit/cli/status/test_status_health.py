@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from emporium.cli import main as cli
+from emporium.cli.commands.maintenance import upgrade
 from emporium.cli.status import table
-from emporium.core.replication.feature_levels.levels import NEWEST
 from emporium.local.launcher import Launcher
 
 NAMES = ("frontend-0", "frontend-1", "catalog-0", "catalog-1", "order-0", "order-1")
@@ -93,33 +93,12 @@ def test_the_status_warns_if_up_restarts_processes_with_another_release(other, c
     assert ("`emporium up`" in capsys.readouterr().err) == other
 
 
-@pytest.mark.parametrize("names", [["frontend-1"], ["frontend-0", "frontend-1"]])
-@pytest.mark.parametrize(
-    ("fields", "advised"),
-    [
-        ({}, True),
-        ({"feature_level": NEWEST - 1}, False),
-        ({"leading": False}, False),
-        ({"can_commit": False}, False),
-        ({"ledger_mismatch": True}, False),
-    ],
-    ids=["finalized", "not finalized", "no leader", "cannot commit", "ledger mismatch"],
-)
-def test_a_restart_is_advised_for_frontends_that_an_old_up_may_have_started(
-    statuses, run, names, fields, advised
-):
-    """The advice precedes one usual remedy, and only if the replicas show no other cause."""
-    for name in ("catalog-0", "order-0"):
-        statuses[name] |= {"feature_level": NEWEST} | fields
-    del statuses["order-1"]
-    statuses.update({name: frontend("no known leader") | {"serving": False} for name in names})
-    usual = run()[1].problems
-    Launcher.running("store").restarts_with_other_code = lambda: True
-    changed = [pair for pair in zip(usual, run()[1].problems, strict=True) if pair[0] != pair[1]]
-    assert len(changed) == advised
-    for before, after in changed:
-        assert f"`emporium restart {' '.join(names)}`" in after["remedy"]
-        assert after["remedy"].endswith(before["remedy"])
+@pytest.mark.usefixtures("statuses")
+def test_finalizing_waits_for_an_up_that_would_restart_old_processes(monkeypatch, tmp_path):
+    """No frontend is asked."""
+    monkeypatch.setattr(upgrade, "frontends_of", lambda _: None)
+    Launcher.running(tmp_path).restarts_with_other_code = lambda: True
+    assert cli.main(["upgrade", "finalize", "--data", str(tmp_path)]) == 1
 
 
 @pytest.mark.parametrize("reasons", [("cut off", "cut off"), ("cut off", "isolated")])

@@ -7,10 +7,10 @@ import msgspec
 import pytest
 
 from emporium.admin.archive import source
-from emporium.core.contracts.messages.archive import ReadRows
+from emporium.core.contracts.messages.archive import ReadRows, archiver_id
 from emporium.core.contracts.messages.failures import NotLeader, Unavailable
 from emporium.core.replication import effects as fx
-from emporium.roles.catalog.replica.archive_feed import ArchiveFeed
+from emporium.roles.catalog.replica.archive_feed import GONE_MS, ArchiveFeed
 from tests.support.in_memory.archived_shop import STORE, Shop
 
 
@@ -62,6 +62,26 @@ def test_the_archive_lag_grows_without_a_working_archiver():
     assert (seconds, rows) == (40, 0) and problem
     leader.report(3, "denied")
     assert leader.lag(1_000) == (41, 0, "denied")
+
+
+def test_a_new_feature_level_needs_the_oldest_archiver_that_reports():
+    """One of release 0.7.0 has no level in its id. A failing archiver counts, a silent one not."""
+    leader = Leader()
+
+    request = fx.LevelRequest(None, 9, dry_run=True, supported={})
+
+    def check():
+        found = leader.feed.with_archivers(leader, request)
+        return found.supported, found.absent
+
+    assert check() == ({}, ("archiver",))
+    leader.report(3, archiver="0123456789012345")
+    leader.report(3, archiver=archiver_id("new", 9))
+    assert check() == ({"archiver": 0}, ())
+    leader.lag(GONE_MS)
+    assert check() == ({}, ("archiver",))
+    leader.report(3, "denied", archiver=archiver_id("new", 9))
+    assert check() == ({"archiver": 9}, ())
 
 
 def test_only_a_leader_confirmed_by_a_majority_serves_ledger_rows_to_an_archiver():
