@@ -23,7 +23,7 @@ from emporium.admin.inspect.order_history import (
     detail_lines,
 )
 from emporium.admin.inspect.orders_files import sha256_of
-from emporium.admin.inspect.replay import ReplayedState, read_log, reading
+from emporium.admin.inspect.replay import DamagedState, ReplayedState, read_log, reading
 from emporium.admin.inspect.salvage import salvage
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
@@ -64,8 +64,21 @@ def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
     return most_complete(histories).state
 
 
+def _source_of(state: ReplayedState, catalogs: Iterable[ReplayedState]) -> ReplayedState:
+    """The state whose ledger supplies a replica's files. A sale is acknowledged before the order
+    group records it, so an order replica's ledger gives way to a longer ledger of the most
+    up-to-date catalog with the same history. As in a backup, all its log entries count."""
+    if isinstance(state.machine, CatalogState) or state.failure:
+        return state
+    for catalog in sorted(catalogs, key=lambda each: (each.epoch, each.index), reverse=True):
+        if catalog.has_sales(state.sales.length, state.sales.chain):
+            return catalog if catalog.sales.length > state.sales.length else state
+    return state
+
+
 def _tables_of(
     state: ReplayedState,
+    source: ReplayedState,
     edition: Edition,
     progress: Progress,
     like: str,
@@ -75,14 +88,14 @@ def _tables_of(
 ) -> list[tuple[str, Iterator[str]]]:
     """Return the relative path and text of each CSV file for one replica. The edition's table of
     items or orders comes first. An order replica also gets order_details.csv, if it has a cart or a
-    cancellation, or if `details` is set."""
-    name = state.name
-    role, _, number = name.partition("/")[0].partition("-")
+    cancellation, or if `details` is set. Its orders are those of `source`."""
+    name = source.name
+    role, _, number = state.name.partition("/")[0].partition("-")
     if isinstance(state.machine, CatalogState):
         path = f"{role}{number}/{edition.items_table.file}"
         return [(path, _items(state.machine, edition, like, decimals))]
     with _reading(name, progress):
-        history = OrderHistory(state.sales, lambda text: progress(f"{name}: {text}"))
+        history = OrderHistory(source.sales, lambda text: progress(f"{name}: {text}"))
     tables = [edition.orders_table, *([DETAILS] if details or history.has_details else [])]
     return [
         (f"{role}{number}/{each.file}", _orders(name, history, each, progress, decimals))
@@ -184,31 +197,45 @@ def export(
 ) -> Iterator[str]:
     """Write the tables of these replicas into `target`, whether the store runs or not. Yields a
     line for each file. After trying every replica, raises LocalError if any has failed."""
-    failures = []
+    failures: dict[str, str] = {}  # by replica
     copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
-    for name in names:
+    catalogs: dict[str, ReplayedState] = {}  # by chain hash, so that equal states are kept once
+
+    def path_of(name: str, file: str) -> Path:
+        return target / name.replace("-", "") / file
+
+    def write(name: str, state: ReplayedState, source: ReplayedState) -> Iterator[str]:
         # If an earlier export wrote the order details, write them again to keep them current.
-        earlier = target / name.replace("-", "") / DETAILS.file
-        details = edition.name == SHOP or os.path.lexists(earlier)
+        details = edition.name == SHOP or os.path.lexists(path_of(name, DETAILS.file))
+        for place, texts in _tables_of(
+            state, source, edition, progress, like, details=details, decimals=decimals
+        ):
+            write_file(path := target / place, texts)
+            copy = _Copy(name, (state.epoch, state.index), path, sha256_of(path))
+            copies[path.name].append(copy)
+            yield f"{path}  sha256 {copy.sha256}"
+
+    for name in sorted(names):  # the catalog comes first
         progress(f"reading {name}")
         try:
             state = _state_of(folder, name)
-            for place, texts in _tables_of(
-                state, edition, progress, like, details=details, decimals=decimals
-            ):
-                write_file(target / place, texts)
-                position = (state.epoch, state.index)
-                copy = _Copy(name, position, target / place, sha256_of(target / place))
-                copies[copy.path.name].append(copy)
-                yield f"{copy.path}  sha256 {copy.sha256}"
+            if isinstance(state.machine, CatalogState):
+                catalogs.setdefault(state.chain, state)
+            try:
+                yield from write(name, state, _source_of(state, catalogs.values()))
+            except DamagedState as error:
+                if error.name == state.name:
+                    raise
+                failures[error.name] = f"{error}; the files have only the recorded orders"
+                yield from write(name, state, state)
             if os.path.lexists(folder.replica(name) / CONFLICT):
-                yield _export_keys(state, earlier.with_name("order_keys.csv"), progress, decimals)
+                yield _export_keys(state, path_of(name, "order_keys.csv"), progress, decimals)
             if state.name != name:
                 yield f"{name}: exported from {state.name}, which is more complete than its journal"
             if state.failure:
-                failures.append(f"{state.failure}; its files end at entry {state.index}")
+                failures[name] = f"{state.failure}; its files end at entry {state.index}"
         except LocalError as error:
-            failures.append(str(error))
+            failures[name] = str(error)
     for group in copies.values():
         newest = max(group, key=lambda each: each.position)
         if behind := [each.replica for each in group if each.sha256 != newest.sha256]:
@@ -216,7 +243,7 @@ def export(
     if failures:
         summary = f"exported {len(names) - len(failures)} of {len(names)} replicas in full"
         raise LocalError(
-            "\n  ".join([summary, *failures]),
+            "\n  ".join([summary, *failures.values()]),
             f"files in {target} that are not listed above are unchanged",
         )
 

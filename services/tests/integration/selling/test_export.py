@@ -126,3 +126,32 @@ def test_the_current_file_is_named_if_replicas_differ(folder, capsys):
     assert export(folder)[0] == 0
     (note,) = (line for line in capsys.readouterr().out.splitlines() if "sha256" not in line)
     assert "catalog1/catalog.csv" in note
+
+
+def write_crashed_store(folder):
+    """The catalog has acknowledged 5 sales, its replica 0 has 4, and the order group has 3."""
+    journals.write_store(folder, journals.logs_with(3))
+    for number, sales in enumerate((4, 5, 5)):
+        shutil.rmtree(folder.replica(f"catalog-{number}"))
+        journals.write_journal(folder, f"catalog-{number}", journals.logs_with(sales).catalog)
+
+
+def orders_in(files):
+    """The number of orders in each order replica's file."""
+    return [files[f"order{number}/orders.csv"].count(b"\n") - 1 for number in range(3)]
+
+
+def test_sales_that_no_order_replica_has_recorded_are_exported(folder):
+    write_crashed_store(folder)
+    code, files = export(folder)
+    assert (code, orders_in(files)) == (0, [5, 5, 5])
+
+
+def test_a_corrupt_catalog_row_fails_the_export_but_spares_the_recorded_orders(folder, capsys):
+    write_crashed_store(folder)
+    for name in ("catalog-1", "catalog-2"):
+        journals.bring_to_disk(folder, name)
+        journals.damage_row(folder, name, 2)
+    code, files = export(folder)
+    assert (code, orders_in(files)) == (1, [3, 3, 3])
+    assert "catalog-1" in capsys.readouterr().err
