@@ -287,16 +287,25 @@ def test_the_waiting_pod_has_the_rights_of_a_replica_and_runs_no_role() -> None:
     assert chart.COMPONENT not in pod["metadata"]["labels"]
 
 
-def test_the_newest_backup_is_fetched_out_of_its_volume(root: Path, tmp_path: Path, run) -> None:
-    """By a pod with the rights of the CronJob's, that only waits."""
+@pytest.fixture
+def volume(root: Path) -> Path:
+    """The empty volume of the release's CronJob."""
     (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
     (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
-    made = tmp_path / "made.backup"
-    run("backup", made, "--data", tmp_path / "made")
-    volume = root / "volumes" / "bookstore-emporium-backup"
-    volume.mkdir()
-    (volume / "shop-20260101T000000Z.backup").write_text("an old one")
-    shutil.copy(made, volume / "shop-20260102T000000Z.backup")
+    (volume := root / "volumes" / "bookstore-emporium-backup").mkdir()
+    return volume
+
+
+def back_up(run, volume: Path, number: int, sales: int) -> Path:
+    """Add the backup of a store with this many sales to the volume."""
+    write_store(folder := StoreFolder(volume.parent / f"store-{number}"), logs_with(sales))
+    run("backup", path := volume / f"{number}.backup", "--data", folder.root)
+    return path
+
+
+def test_the_newest_backup_is_fetched_out_of_its_volume(root, volume, tmp_path, run) -> None:
+    """By a pod with the rights of the CronJob's, that only waits."""
+    *_, made = (back_up(run, volume, number, sales) for number, sales in enumerate((0, 2, 3)))
     where = ["-n", "shop", "--store", "bookstore-emporium"]
     fetched = tmp_path / "fetched"
     run("pods", "fetch", fetched, *where)
@@ -307,12 +316,19 @@ def test_the_newest_backup_is_fetched_out_of_its_volume(root: Path, tmp_path: Pa
     run("pods", "fetch", fetched, *where, code=1)
 
 
-def test_an_older_backup_is_listed_fetched_and_deleted(root: Path, tmp_path: Path, run) -> None:
+@pytest.mark.parametrize("readable", [True, False])
+def test_a_backup_must_be_named_if_the_newest_may_lack_orders(volume, tmp_path, run, readable):
+    """After a total loss, the newest backup is that of the new, empty store."""
+    old, new = back_up(run, volume, 1, sales=3), back_up(run, volume, 2, sales=0)
+    if not readable:
+        old.write_bytes(old.read_bytes()[:500])
+    fetch = ["pods", "fetch", tmp_path / "fetched", "-n", "shop", "--store", "bookstore-emporium"]
+    assert {*re.findall(r"\d\.backup", run(*fetch, code=1))} == {old.name, new.name}
+    run(*fetch, "--name", new.name)
+
+
+def test_an_older_backup_is_listed_fetched_and_deleted(root, volume, tmp_path, run) -> None:
     """After a loss, the latest backup can be the wrong one."""
-    (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
-    (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
-    volume = root / "volumes" / "bookstore-emporium-backup"
-    volume.mkdir()
     old, new, fetched = volume / "1.backup", volume / "2.backup", tmp_path / "fetched"
     run("backup", old, "--data", tmp_path / "made")
     new.write_text("of an empty store")

@@ -5,8 +5,8 @@ release than the sender, so only `place` imports from the pod's package.
     copy     write the journals as a tar to standard output, even while the replica runs
     backup   the same, without the quarantined journals that the live journal has caught up with
     place    install a backup from standard input as a stopped replica's bootstrap state
-    newest   write the newest backup in the backup directory to standard output
-    read     the same for the backup with a given name
+    read     write the backup with a given name to standard output
+    ends     print the length and last hash of each backup's ledger, as JSON
     list     print the names and sizes of the backups
     delete   delete the backup or quarantined journal with a given name
     wait     keep the volume mounted until a signal arrives
@@ -14,6 +14,7 @@ release than the sender, so only `place` imports from the pod's package.
 
 import contextlib
 import io
+import json
 import os
 import shutil
 import signal
@@ -21,6 +22,7 @@ import sqlite3
 import sys
 import tarfile
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
@@ -135,6 +137,18 @@ def _backups(folder: Path) -> list[Path]:
     raise FileNotFoundError("no backup exists yet")
 
 
+def _ledger_end(path: Path) -> tuple[int, str] | None:
+    """The length and last hash of the catalog's ledger in a backup (`store_backup.py` describes the
+    file), or None if they are unreadable. No checksum is verified."""
+    unreadable = contextlib.suppress(OSError, StopIteration, ValueError, LookupError, TypeError)
+    with unreadable, path.open("rb") as file:
+        next(file)
+        order_rows = json.loads(next(file))["body"]["ledger_length"]
+        catalog = json.loads(next(islice(file, order_rows + 1, None)))["body"]
+        return int(catalog["ledger_length"]), str(catalog["ledger_chain"])
+    return None
+
+
 def _named(name: str, paths: list[Path]) -> Path:
     found = {path.name: path for path in paths}
     if name not in found:
@@ -190,10 +204,11 @@ def main(arguments: list[str]) -> int:
                 copy(folder, sys.stdout.buffer, overtaken=command == "copy")
             case ["place"]:
                 _place(folder)
-            case ["newest" | "read", *names]:
-                found = _backups(folder)
-                with (_named(names[0], found) if names else found[-1]).open("rb") as file:
+            case ["read", name]:
+                with _named(name, _backups(folder)).open("rb") as file:
                     shutil.copyfileobj(file, sys.stdout.buffer)
+            case ["ends"]:
+                print(json.dumps({path.name: _ledger_end(path) for path in _backups(folder)}))
             case ["list"]:
                 for path in _backups(folder):
                     print(f"{path.name}  {path.stat().st_size:>15,} bytes")
@@ -204,7 +219,7 @@ def main(arguments: list[str]) -> int:
                 signal.pthread_sigmask(signal.SIG_BLOCK, ENDS)
                 signal.sigwait(ENDS)
             case _:
-                usage = "copy | backup | place | newest | read NAME | list | delete NAME | wait"
+                usage = "copy | backup | place | read NAME | ends | list | delete NAME | wait"
                 print(f"usage: {usage}", file=sys.stderr)
                 return 2
     except (OSError, sqlite3.Error) as error:

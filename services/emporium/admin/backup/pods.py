@@ -23,6 +23,8 @@ from pathlib import Path
 from typing import IO, Any, Final, Protocol
 
 from emporium.admin.backup import in_pod
+from emporium.admin.backup.rotation import BackupLedger, Position, require_one_history
+from emporium.admin.backup.store_backup import StoreBackup, read_store_backup
 from emporium.admin.inspect import quarantine
 from emporium.admin.inspect.survey import PULLED
 from emporium.admin.kubectl_messages import Messages
@@ -152,11 +154,19 @@ class Pods:
         # Drop the directory at the start of the output, because it is the same in every pod.
         return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
 
-    def fetch(self, path: Path, name: str | None = None) -> None:
-        """Copy the named or the newest backup of the release's CronJob out of its volume. Raises
-        LocalError."""
+    def fetch(self, path: Path, name: str | None = None) -> StoreBackup:
+        """Copy a backup of the release's CronJob out of its volume, and verify it. The default is
+        the newest, provided that it has the orders of all the others. Raises LocalError."""
+        ends: dict[str, Position | None] = {}
         with self._backup_volume() as pod, path.open("xb") as file:
-            self._run_in(pod, *(["newest"] if name is None else ["read", name]), out=file)
+            if name is None:
+                found = json.loads(self._run_in(pod, "ends"))
+                ends = {each: Position(*end) if end else None for each, end in found.items()}
+                name = max(ends)
+            self._run_in(pod, "read", name, out=file)
+        backup = read_store_backup(path, self.progress)
+        require_one_history(BackupLedger.of(name, backup), ends)
+        return backup
 
     def backups(self) -> list[str]:
         """List the name and size of each backup in the CronJob's volume, oldest first. Raises

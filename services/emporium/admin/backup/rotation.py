@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from emporium.admin.backup.in_pod import SUFFIX
-from emporium.admin.backup.store_backup import RowTexts, read_store_backup
+from emporium.admin.backup.store_backup import RowTexts, StoreBackup, read_store_backup
 from emporium.core.migrations.backups import is_document
 from emporium.core.ops.errors import JournalError
 from emporium.local.errors import LocalError
@@ -41,6 +41,12 @@ class BackupLedger:
     name: str
     end: Position
     row_texts: RowTexts
+
+    @classmethod
+    def of(cls, name: str, backup: StoreBackup) -> BackupLedger:
+        """The ledger of the catalog's part of `backup`."""
+        end = Position(backup.catalog.ledger_length, backup.catalog.ledger_chain)
+        return cls(name, end, backup.row_texts)
 
     def extends(self, others: Iterable[Position]) -> set[Position]:
         """Find the positions in `others` that this ledger passes through, meaning that it has the
@@ -78,14 +84,27 @@ def read_ledger(path: Path) -> BackupLedger | None:
         backup = read_store_backup(path, lambda _: None)
     except OSError, LocalError:
         return None
-    end = Position(backup.catalog.ledger_length, backup.catalog.ledger_chain)
-    return BackupLedger(path.name, end, backup.row_texts)
+    return BackupLedger.of(path.name, backup)
 
 
 def read_position(path: Path) -> Position | None:
     """The end of a backup's ledger; None if the backup is unreadable."""
     ledger = read_ledger(path)
     return ledger.end if ledger else None
+
+
+def require_one_history(newest: BackupLedger, ends: Mapping[str, Position | None]) -> None:
+    """Raise LocalError with a list of the backups in `ends`, unless `newest` replaces them all."""
+    extended = newest.extends([each for each in ends.values() if each])
+    if extended.issuperset(ends.values()):
+        return
+    lines = [f"the latest backup, {newest.name}, may lack orders of the others:"]
+    for name, end in sorted(ends.items()):
+        history = "the latest history" if end in extended else "another history"
+        lines.append(f"{name}: {f'{history}, {end.length:,} ledger rows' if end else 'unreadable'}")
+    raise LocalError(
+        "\n  ".join(lines), "pass --name; after a data loss, choose the last backup from before it"
+    )
 
 
 def replaced(

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from emporium.admin.backup import pods
-from emporium.admin.backup.store_backup import check_target, read_store_backup
+from emporium.admin.backup.store_backup import check_target
 from emporium.cli.selection import release
 from emporium.cli.selection.options import KUBERNETES, Use, declare
 from emporium.cli.shared.confirmation import require_yes
@@ -58,7 +58,10 @@ def register(commands: Commands) -> None:
     wanted.add_argument(
         "--list", action="store_true", help="list the backups, oldest first (default: download)"
     )
-    fetch.add_argument("--name", help="backup to download, from --list (default: the latest)")
+    fetch.add_argument(
+        "--name",
+        help="backup to download, from --list (default: the latest, if all have one history)",
+    )
     fetch.set_defaults(run=run_fetch)
     delete = actions.add_parser(
         "delete",
@@ -108,8 +111,7 @@ def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
     if path.exists():
         raise LocalError(f"{path} already exists", "choose another file name")
     try:
-        _pods(arguments, console).fetch(path, name)
-        found = read_store_backup(path, console.progress)
+        found = _pods(arguments, console).fetch(path, name)
     except BaseException:
         path.unlink(missing_ok=True)
         raise
