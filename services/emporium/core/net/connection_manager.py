@@ -27,7 +27,14 @@ from emporium.core.net.faults import FaultTable
 from emporium.core.net.frames import Answered, Ask, Peer
 from emporium.core.net.streams import Credentials, Stream, credentials_of
 from emporium.core.ops.config.settings import CommonSettings
-from emporium.core.ops.errors import Abandoned, CallError, Overloaded, TimedOut, Unreachable
+from emporium.core.ops.errors import (
+    Abandoned,
+    CallError,
+    Overloaded,
+    SettingsError,
+    TimedOut,
+    Unreachable,
+)
 from emporium.core.ops.telemetry import logs
 from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.messages import Heartbeat
@@ -295,9 +302,14 @@ def credentials_from(settings: CommonSettings) -> Credentials:
         certificates = Certificates(*files, settings.tls_mode, wait_ms)
     secrets = settings.secrets
     if settings.edition == SHOP:
+        if not secrets:  # even on loopback, where any local user would be a peer
+            raise SettingsError(
+                "a shop requires a peer secret: write `openssl rand -hex 32` to the file `secret`"
+                " beside the operator token, or set EMPORIUM_SECRET_FILE, and restart every process"
+            )
         # Frontends enforce the shop's access rules, so a frontend started with another edition must
         # not connect. Mixing the edition into the secret makes its handshake fail.
-        secrets = tuple(f"{SHOP}\n{secret}" for secret in secrets or ("",))
+        secrets = tuple(f"{SHOP}\n{secret}" for secret in secrets)
     plain = credentials_of(secrets)
     return PricedCredentials(plain.secrets, certificates, decimals=settings.price_decimals)
 

@@ -83,6 +83,7 @@ __all__ = [
 ]
 
 _ADJACENT = {
+    "secrets": "secret",
     **{f"{rank}_tokens": f"{rank}-token" for rank in ("manage", "sell", "read")},
     "https_cert_file": "https.crt",
     "https_key_file": "https.key",
@@ -102,8 +103,8 @@ def read(environ: Mapping[str, str], role: str = "") -> Settings:
 
 
 def _adjacent_files(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return defaults for the token and HTTPS file settings, from the files in the operator token's
-    directory.
+    """Return defaults for the secret, token and HTTPS file settings, from the files in the operator
+    token's directory.
 
     `emporium up`, the Helm chart and Compose rely on these defaults instead of setting the
     variables. A file must have the same owner as the operator token, since other users may be able
