@@ -4,7 +4,7 @@
 #   docker compose -f images/compose.yaml start catalog-0   # let the replica rejoin
 #   docker compose -f images/compose.yaml down --volumes    # remove the store and its data
 # To use published images, set REGISTRY and VERSION and omit --build.
-# To run an empty shop, put EDITION=shop and EMPORIUM_PRIVATE=true in images/.env before the first start.
+# To run an empty shop, put EDITION=shop in images/.env before the first start.
 name: emporium
 
 x-replica: &replica

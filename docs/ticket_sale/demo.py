@@ -67,7 +67,7 @@ def run(stack: ExitStack, port: int | None, options: list[str]) -> int:
         options = [*options, "--port", str(free_base(HOST, port_offsets(LARGEST_STORE)))]
     data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-shop-")))
     command = [sys.executable, "-m", "emporium", "up", "--edition", "shop", "--currency", "$"]
-    command += ["--private", *options, "--data", str(data)]
+    command += [*options, "--data", str(data)]
     print("Starting the store ...")
     # In its own process group, the store gets one stop signal instead of two.
     up = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, process_group=0)  # noqa: S603

@@ -47,7 +47,7 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
         # `advance_time` changes only the catalog's time. The cache is therefore off, because a
         # frontend would check cached sale windows against the real time. Clock resets are manual,
         # because an automatic reset would undo the advance.
-        own = {"PRIVATE": "true", "CLOCK_RESET": "manual", **settings}
+        own = {"CLOCK_RESET": "manual", **settings}
         plan = Plan(SHOP, "off", endpoints, settings=tuple(own.items()))
         launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, _PROGRAM))
         watchdog = subprocess.Popen(  # noqa: S603

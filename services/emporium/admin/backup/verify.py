@@ -8,6 +8,7 @@ from typing import Final
 from emporium.admin.backup.store_backup import Progress, read_store_backup, restore
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.inspect.verify import check_files, read_groups
+from emporium.contracts.edition import SHOP
 from emporium.core.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -30,6 +31,7 @@ def verify_backup(path: Path, progress: Progress) -> list[Finding]:
         logs = read_groups(folder, names, progress, every_row=False)
         findings = check_files(folder, logs, progress, compare=True)
     # No checksum covers these values, so show them for the operator to check.
-    access = "private" if is_private(backup.settings) else "not private"
+    private = is_private({"PRIVATE": backup.edition == SHOP} | backup.settings)
+    access = "private" if private else "not private"
     detail = f"{backup.edition} of {backup.made}, {backup.price_decimals} price decimals, {access}"
     return [Finding(RESTORABLE, passed=True, detail=detail), *findings]

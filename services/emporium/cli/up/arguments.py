@@ -30,7 +30,7 @@ from emporium.cli.up.settings import (
     ignored_settings,
 )
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition
+from emporium.contracts.edition import COURSE, SHOP, ConfiguredProcess, Edition
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.price_decimals import (
     DEFAULT_DECIMALS,
@@ -109,6 +109,9 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         dialect = arguments.dialect or designed
         find_edition(name, dialect=dialect or COURSE)
         chosen = chosen_settings(arguments, os.environ, folder)
+        if edition.name == SHOP and not arguments.faults:
+            # Save the default, so that a later `--faults` cannot open a real shop.
+            chosen.setdefault("PRIVATE", "true")
         remembered = chosen | _chosen_layout(arguments, folder)
         layout = DesignLayout(
             edition, _endpoints(arguments, remembered, edition.processes, existing)

@@ -216,7 +216,9 @@ def edition_of(frontends: Sequence[str]) -> str:
     with Client(frontends, retry_s=START_S) as client:
         cluster = client.get("/v1/cluster")
     if cluster.get("status") == HTTPStatus.UNAUTHORIZED:
-        raise StoreError("this store is private, and simulated clients have no token")
+        raise StoreError(
+            "this store is private, and simulated clients have no token; start it with --no-private"
+        )
     return str(cluster.get("edition"))
 
 

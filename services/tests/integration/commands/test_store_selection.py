@@ -91,9 +91,11 @@ def wait_until_healthy(store):
 
 @pytest.fixture(scope="module")
 def store():
-    """A shop, which needs tokens."""
+    """A shop, which needs tokens except for reading items."""
     counts = {"frontend": 2, "cache": 0, "catalog": 1, "order": 1}
-    with LocalCluster.fresh(counts, edition="shop", cache_mode="off", faults=False) as made:
+    with LocalCluster.fresh(
+        counts, edition="shop", cache_mode="off", faults=False, settings=(("PRIVATE", "false"),)
+    ) as made:
         assert (
             main(["add-item", "mug", "--price=1", "--stock=99", f"--data={made.folder.root}"]) == 0
         )

@@ -20,6 +20,7 @@ from emporium.local.modes import settings_of
 def test_exactly_1000_tickets_are_sold(tmp_path, mode):
     """The store starts empty, in the edition that a team would use."""
     settings = settings_of({"catalog": mode, "order": mode})
+    settings = (*settings, ("PRIVATE", "false"))  # the customers read items without a token
     with LocalCluster.fresh(
         DEFAULT_COUNTS, edition="shop", faults=False, settings=settings, keep_logs=tmp_path
     ) as cluster:

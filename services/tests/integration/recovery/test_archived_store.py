@@ -98,7 +98,8 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
     run("verify", "--archive", archive, code=1)
     run("verify", "--archive", archive, "--history", history)
     run("restore", archive, "--history", history, "--data", data)
-    assert json.loads((data / "settings.json").read_text()) == {"format": 2, "CURRENCY": "CHF"}
+    restored_settings = json.loads((data / "settings.json").read_text())
+    assert restored_settings == {"format": "private-store", "PRIVATE": "true", "CURRENCY": "CHF"}
     with running(data):
         assert run("export", tmp_path / "before", "--data", data) == items
 
@@ -118,7 +119,8 @@ def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatc
             server.stop()
             run("kill", "catalog-0", "--data", data)
             use_everything(sender(store))
-            for where in (("--data", data), ("--url", plan.of("frontend")[0].url)):
+            remote = ("--url", plan.of("frontend")[0].url, "--token-file", data / "read-token")
+            for where in (("--data", data), remote):
                 eventually(
                     lambda w=where: "Error" in lag(run, *w).get("archive_problem", ""), "why"
                 )

@@ -44,8 +44,7 @@ def restores_private(run, tmp_path_factory):
 
     def restore(*words):
         folder = StoreFolder(tmp_path_factory.mktemp("restored"))
-        printed = run("restore", *words, "--data", folder.root)
-        assert "private" in printed.replace(str(words[0]), "")
+        run("restore", *words, "--data", folder.root)
         return read_json(folder.settings_file) == PRIVATE
 
     return restore

@@ -290,7 +290,7 @@ def fill(frontend, token):
 @pytest.mark.parametrize(
     ("name", "faults", "settings"),
     [
-        ("shop", False, {}),
+        ("shop", False, {"PRIVATE": "false"}),
         pytest.param("shop", True, {}, marks=pytest.mark.slow),
         pytest.param("bookstore", False, {}, marks=pytest.mark.slow),
         pytest.param("toys", False, RESTRICTED | {"DIALECT": "003"}, marks=pytest.mark.slow),
@@ -332,7 +332,7 @@ def test_every_route_with_every_credential(name, faults, settings):
 def test_an_empty_shop_is_healthy_and_its_hints_work():
     """The health checks place no order, so the hint's order is the first."""
     with LocalCluster.fresh(COUNTS, edition="shop", cache_mode="frontend", faults=False) as store:
-        get = smoke.getter(store.launcher.plan.endpoint("frontend-0").url)
+        get = smoke.getter(store.launcher.plan.endpoint("frontend-0").url, store.operator_token())
         assert smoke.wait_until_healthy(get, 20) == []
         run_apart("status", "--data", str(store.folder.root))
         hints = first_steps(store.launcher)

@@ -95,8 +95,7 @@ def test_every_route_needs_a_token(edition, tmp_path):
 @pytest.fixture(scope="module")
 def shop():
     """A private shop."""
-    settings = (("PRIVATE", "true"),)
-    with LocalCluster.fresh(COUNTS, edition="shop", faults=False, settings=settings) as store:
+    with LocalCluster.fresh(COUNTS, edition="shop", faults=False) as store:
         yield store
 
 
@@ -149,10 +148,10 @@ def test_a_private_store_has_a_format_that_old_releases_reject(tmp_path):
 
 @pytest.mark.slow
 def test_the_commands_work_and_a_restored_store_stays_private(tmp_path, run):
-    """The second `up` has no --private."""
+    """No `up` has --private."""
     config, backup = tmp_path / "config", tmp_path / "backup.json"
     config.write_text(config_text(COUNTS))
-    for name, options in (("first", ["--edition=shop", "--private"]), ("restored", [])):
+    for name, options in (("first", ["--edition=shop"]), ("restored", [])):
         folder = StoreFolder(tmp_path / name)
         data = f"--data={folder.root}"
         if not options:

@@ -111,7 +111,10 @@ def test_status_reports_an_overfull_hall_until_it_is_restocked(run, root):
     url = "http://" + next(row["address"] for row in rows if row["health"])
 
     def overfull():
-        for where in (("--url", url), ("--data", str(root / "data"))):
+        for where in (
+            ("--url", url, "--token-file", str(root / "data/read-token")),
+            ("--data", str(root / "data")),
+        ):
             status = run("status", *where, data=None, code=None)
             yield "overfull" in status.out and status.code == 1
 

@@ -17,10 +17,15 @@ ITEMS = "id,price,stock,on_sale,limit_per_customer\nticket,45,50,,2\nposter,5,50
 
 @pytest.fixture(scope="module")
 def store():
-    """One process for each role."""
+    """A shop with public items, and one process for each role."""
     counts = {"frontend": 1, "cache": 0, "catalog": 1, "order": 1}
     with LocalCluster.fresh(
-        counts, items=ITEMS, edition="shop", cache_mode="off", faults=False
+        counts,
+        items=ITEMS,
+        edition="shop",
+        cache_mode="off",
+        faults=False,
+        settings=(("PRIVATE", "false"),),
     ) as cluster:
         write_json(cluster.folder.store_file, {"edition": "shop", "catalog": 1, "order": 1})
         yield cluster

@@ -29,7 +29,6 @@ from emporium.core.storage.proofs_file import PROOFS
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
-from emporium.local.private_format import is_private
 
 
 def register(commands: Commands) -> None:
@@ -133,13 +132,6 @@ def _place(
     audit_files.record(folder, "restored", backup=backup.made)
     for line in broken_rules(backup.catalog.head):
         console.line(f"Warning: {line}", "yellow")
-    if is_private(store_backup.portable_settings(folder)):
-        console.line("The store is private.")
-    else:
-        # Tell the user, because the backed-up store may have run with `--private` although the
-        # backup does not say so. Release 0.5.0 recorded that setting only for a store run by `up`,
-        # or if the Helm chart made the backup.
-        console.line("The store is not private. If it should be, start it with `--private`.")
     console.line(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {folder.root}. Run {folder.command('up')} to start the store."

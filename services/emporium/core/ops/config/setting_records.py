@@ -269,8 +269,10 @@ class CommonSettings:
     secrets: tuple[str, ...] = _setting(
         secret_lines(2),
         "",
-        "file with one or two peer secrets, newest first; required except on loopback",
+        "file with one or two peer secrets, newest first; only a course edition on loopback runs"
+        " without one",
         name="SECRET_FILE",
+        default_text="secret beside the operator token file, if it has the same owner",
         secret=True,
     )
     operator_tokens: tuple[str, ...] = _setting(
@@ -366,8 +368,10 @@ class CommonSettings:
     private: bool = _setting(
         FLAG,
         "false",
-        "require a token on every route with the store's data, even with an order's key",
+        "require a token on every route with the store's data",
+        lambda values: values["edition"] == SHOP and not values["faults"],
         optional=True,
+        default_text="true in the shop edition without faults, otherwise false",
     )
 
     @property

@@ -94,9 +94,12 @@ def run(size: Size, progress: Progress) -> Result:
         f" and {size.tickets:,} tickets"
     )
     items = other_items(size)
+    public = (("PRIVATE", "false"),)  # browsers read items without a token
     try:
         with (
-            LocalCluster.fresh(DEFAULT_COUNTS, items=items, edition="shop", faults=False) as shop,
+            LocalCluster.fresh(
+                DEFAULT_COUNTS, items=items, edition="shop", faults=False, settings=public
+            ) as shop,
             Client(shop.frontends(), token=shop.operator_token(), direct=True) as client,
         ):
             seats = {"capacity" if size.types > 1 else "stock": size.tickets}

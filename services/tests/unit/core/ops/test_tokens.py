@@ -109,12 +109,34 @@ def test_an_existing_directory_gets_the_missing_tokens(folder):
     assert {path.stat().st_mode & 0o777 for path in folder.token_files.values()} == {0o600}
 
 
-@pytest.mark.parametrize("with_secret", [False, True])
-def test_a_frontend_of_another_edition_cannot_join_a_shop(folder, with_secret):
+@pytest.mark.parametrize(
+    ("given", "private"),
+    [
+        ({"EDITION": "shop"}, True),
+        ({"EDITION": "shop", "PRIVATE": ""}, True),
+        ({"EDITION": "shop", "PRIVATE": "false"}, False),
+        ({"EDITION": "shop", "FAULTS": "true"}, False),
+        ({"EDITION": "bookstore"}, False),
+    ],
+)
+def test_a_shop_is_private_by_default(folder, given, private):
+    """Compose passes an omitted variable as empty."""
+    assert settings_of(folder, **given).private is private
+
+
+def test_a_shop_needs_a_peer_secret_on_loopback(folder):
+    """Otherwise any local user is a peer. The course designs start without files."""
+    assert settings_of(folder, EDITION="shop").secrets == (folder.secret_file.read_text().strip(),)
+    folder.secret_file.unlink()
+    with pytest.raises(SettingsError, match="EMPORIUM_SECRET_FILE"):
+        credentials_from(settings_of(folder, EDITION="shop"))
+    assert credentials_from(settings_of(folder, EDITION="toys"))
+
+
+def test_a_frontend_of_another_edition_cannot_join_a_shop(folder):
     """It would accept anonymous orders and publish their keys."""
-    secret = folder.secret_file if with_secret else ""
     shop, toys, bookstore = (
-        set(credentials_from(settings_of(folder, EDITION=name, SECRET_FILE=secret)).secrets)
+        set(credentials_from(settings_of(folder, EDITION=name)).secrets)
         for name in ("shop", "toys", "bookstore")
     )
     assert toys == bookstore
