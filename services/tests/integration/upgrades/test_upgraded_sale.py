@@ -149,7 +149,7 @@ def deduct_earlier_sales(store, shop, staff):
 
 def download(shop):
     """The pages of the CSV file, each requested when it is needed."""
-    origin, path = shop.environment["FRONTENDS"], "/v1/orders.csv"
+    origin, path = shop.environment["FRONTENDS"], "/v1/orders.csv?limit=256"
     headers = {"Authorization": f"Bearer {shop.environment['READ_TOKEN']}"}
     while path:
         page = eventually(partial(requests.get, origin + path, headers=headers, timeout=60), path)

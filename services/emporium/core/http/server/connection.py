@@ -173,9 +173,9 @@ class ClientConnection(asyncio.Protocol):
         """Limit the output that the kernel buffers."""
         self._set_option(socket.SO_SNDBUF, size)
 
-    def reset_on_close(self) -> None:
-        """Have the kernel drop queued output when the connection closes."""
-        self._set_option(socket.SO_LINGER, struct.pack("ii", 1, 0))
+    def reset_on_close(self, *, enabled: bool = True) -> None:
+        """Have the kernel drop queued output and send a reset when the connection closes."""
+        self._set_option(socket.SO_LINGER, struct.pack("ii", enabled, 0))
 
     def queued_bytes(self) -> int:
         """The bytes that the client has not received, including those in the kernel's buffer."""

@@ -72,14 +72,18 @@ class Responder:
     async def respond(self, environ: WSGIEnvironment) -> Reply:
         """Run the request's route, and return its response. Raises RequestRefused under overload,
         and whatever the application raises."""
-        if reply := self.routes and await self.routes.respond(environ):
-            return reply
+        reply = (self.routes and await self.routes.respond(environ)) or await self._flask(environ)
+        if reply.more and self.long_bodies and self.long_bodies.full:
+            REQUEST_LOAD.refuse("queue-full")
+            raise RequestRefused(503, "too many large responses are in progress; set a limit")
+        return reply
+
+    async def _flask(self, environ: WSGIEnvironment) -> Reply:
         if self.long_bodies:
             environ[REST] = []
         reply = await self._adapter.respond(environ)
-        if self.long_bodies and environ[REST] and self.long_bodies.full:
-            REQUEST_LOAD.refuse("queue-full")
-            raise RequestRefused(503, "too many large responses are in progress; set a limit")
+        if self.long_bodies and environ[REST] and reply.status == HTTPStatus.OK:
+            reply.more = partial(self.long_bodies.next_chunk, *environ[REST])
         # `Content-Length` is computed from the body when it is sent. A HEAD response has no body,
         # so it keeps Flask's header, which has the length of the GET response.
         if environ["REQUEST_METHOD"] != "HEAD":
@@ -204,8 +208,8 @@ class Dispatcher:
                 await Wakeup().wait(delay_ms)
             if reply.viewer is not None:
                 await self._stream(connection, reply, reply.viewer)
-            elif (rest := environ.get(REST)) and reply.status == HTTPStatus.OK:
-                await self._long_bodies.send(connection, reply, *rest)
+            elif reply.more is not None:
+                await self._long_bodies.send(connection, reply, reply.more)
             else:
                 connection.respond(reply)
             if reply.sent is not None:

@@ -50,10 +50,11 @@ def paths() -> Document:
         "List orders as CSV (read token)",
         answers({200: rows | with_headers("Link")}, 401, 409, 410),
         *("After", "Customer", "OrderedItem", "State"),
-        description="Only the first page has a header row. Follow `Link` and join the pages.",
+        description="Streams all orders as of one instant. With `limit`, it returns one page and a"
+        " `Link` to the next, and only the first page has a header row.",
         security=READER,
     )
-    export["parameters"].append(declared(order_reports.AT))
+    export["parameters"] += [declared(order_reports.LIMIT), declared(order_reports.AT)]
     history = operation(
         "showOrderHistory",
         "Get the times at which an order changed its state (read token)",

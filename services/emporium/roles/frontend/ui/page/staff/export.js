@@ -6,6 +6,7 @@ import { download, make, pause, plural, report, set, write } from "../dom.js";
 import { button } from "./parts.js";
 
 const RETRY_MS = 1000;
+const PAGE_ORDERS = 256; // in pages, a download shows its progress and survives a failover
 const BYTE_ORDER_MARK = "\ufeff"; // without it, Excel does not assume UTF-8
 
 const isCsv = (_, { headers }) => headers.get("Content-Type")?.startsWith("text/csv");
@@ -13,7 +14,7 @@ const isCsv = (_, { headers }) => headers.get("Content-Type")?.startsWith("text/
 /** A page of the orders' CSV, and the `query` of the next page. */
 async function readOrders(filters, query) {
   // The link's own path may lack a proxy's prefix.
-  const path = query ? `v1/orders.csv${query}` : withQuery("v1/orders.csv", filters);
+  const path = query ? `v1/orders.csv${query}` : withQuery("v1/orders.csv", { ...filters, limit: PAGE_ORDERS });
   const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
   return { text, query: /\?[^>]*/.exec(response.headers.get("Link"))?.[0] };
 }
