@@ -8,7 +8,7 @@ import click
 import stripe
 from flask import Blueprint
 
-from emporium import Line, StoreError
+from emporium import Line, Refused, StoreError
 
 import billing
 from carts import Cart
@@ -43,7 +43,9 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
         raise click.ClickException(f"the customer has only {owned}")
     if order and not kept:
-        store.cancel(order.number, order.request_id).unwrap()
+        outcome = store.cancel(order.number, order.request_id)
+        if not isinstance(outcome, Refused) or not outcome.replaced_by:
+            outcome.unwrap()
     elif order and kept != owned:
         billing.replace(order, [Line(*each) for each in kept.items()])
     order, difference = billing.settle(session)

@@ -87,7 +87,9 @@ class RunningStore:
         host = self.addresses[frontend].removeprefix("http://").rstrip("/")
         headers = {"Authorization": f"Bearer {self.token('operator')}"}
         if body:
-            headers |= {"Content-Type": "application/json", "Idempotency-Key": uuid.uuid4().hex}
+            headers["Content-Type"] = "application/json"
+        if body and not path.startswith("v1/orders/"):
+            headers["Idempotency-Key"] = uuid.uuid4().hex
         with contextlib.closing(http.client.HTTPConnection(host, timeout=30)) as line:
             line.request(method, f"/{path}", body, headers)
             with line.getresponse() as response:  # it owns the socket after `Connection: close`

@@ -66,17 +66,15 @@ def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: Runni
         page.locator("#tab-shop").click()
         page.wait_for_selector(BUY)
 
-        page.locator("#sign-out").click()
-        assert page.locator(BUY).is_hidden()
         page.locator("#tab-cart").click()
         page.locator(f'{RECEIPT} [name="confirm"]').click()
         page.locator(CONFIRM).click()
         order_is(page, "confirmed")
+        page.locator("#tab-shop").click()
+        page.locator("#sign-out").click()
+        assert page.locator(BUY).is_hidden()
         page.locator("#tab-orders").click()
         assert page.locator("#view-orders td").count() == 0
-        page.locator("#order").fill("1")
-        page.keyboard.press("Enter")
-        says(page, "#view-orders td", "gala")
     assert failures == []
 
 

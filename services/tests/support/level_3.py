@@ -27,7 +27,8 @@ def sender(cluster):
 
 def call(send, request, status=200, body=None, key=""):
     """The JSON response to "METHOD PATH", which is retried while the store is unavailable."""
-    key, responses = None if request.startswith("GET") else key or str(uuid.uuid4()), []
+    needs_key = not request.startswith(("GET", "POST /v1/orders/"))
+    key, responses = (key or str(uuid.uuid4())) if needs_key else None, []
 
     def answered():
         responses.append(send(*request.split(), key, body))

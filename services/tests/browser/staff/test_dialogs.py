@@ -117,9 +117,8 @@ def test_an_order_that_changes_during_the_question_is_kept(
         page.locator(REVIEWED).check()
         with overtaken(page, path):
             successor = order(store, item, replaces=number)["number"]
-        says(page, f'{NOTICE}[data-state="rejected"] a', str(successor))
-        page.wait_for_selector("h1:focus")
-        page.locator(f"{NOTICE} a").click()
+        says(page, BLOCKED, f"order {successor}")
+        page.goto(f"{store.address}?view=order&id={successor}")
         press(page, "Cancel order")
         page.wait_for_selector(CONFIRM)
         store.write("POST", f"v1/orders/{successor}/cancel", {})

@@ -62,7 +62,7 @@ def test_holds_expire_in_order_and_the_shop_keeps_selling(emporium_store, backen
     assert backend.lookup("ticket").stock == 10
     assert [each.type for each in store.client.events()].count("order.expired") == 3
     paid = backend.place_order({"ticket": 1}, hold_seconds=600)
-    assert backend.confirm(paid.number).state == "confirmed"
+    assert backend.confirm(paid.number, paid.request_id).state == "confirmed"
     for number, problem in (paid.number, "confirmed"), (99, "exist"):
         with pytest.raises(ValueError, match=problem):
             store.expire_hold(number)
@@ -75,7 +75,7 @@ def test_only_the_chosen_responses_are_lost(emporium_store, backend):
         assert backend.place_order({"ticket": 1}).repeated
     with store.lose_responses(path="/confirm"):
         hold = backend.place_order({"ticket": 1}, hold_seconds=600)
-        assert isinstance(backend.confirm(hold.number, deadline_s=0), Unknown)
+        assert isinstance(backend.confirm(hold.number, hold.request_id, deadline_s=0), Unknown)
     assert backend.order(hold.number).state == "confirmed"
     with pytest.raises(AssertionError, match="was lost"), store.lose_responses():
         store.client.change("ticket", restock=backend.lookup("ticket").stock)

@@ -192,17 +192,21 @@ def rotate_tokens(store):
 
 
 def expected_status(rules, policy, rank, key, order_key):
-    """The specification. 400 means that a manage or operator route let it in; see `check_route`."""
-    owner = key == order_key and key in rules.secret_keys
+    """The specification. 400 means that the route let it in, but the sell token named no key or
+    a manage or operator route got an unknown parameter; see `check_route`."""
+    owner = key == order_key == CART_KEY and not rules.shop
     may_read = rank >= RANKS["read"] or not rules.restricted
     allowed, status = {
         "public": (True, 200),
         "absent": (True, 404),
-        "one order": (True, 200 if (key == order_key if key else may_read) else 404),
+        "one order": (
+            may_read or not rules.shop,
+            200 if (key == order_key if key else may_read) else 404,
+        ),
         "ledger": (may_read, 200),
         "read": (rank >= RANKS["read"], 200),
         "purchase": (rank >= RANKS["sell"] or not rules.restricted, 200),
-        "settle": (rank >= RANKS["sell"] or owner, 200),
+        "settle": (rank >= RANKS["sell"] or owner, 400 if rank == RANKS["sell"] else 200),
         "manage": (rank >= RANKS["manage"], 400),
         "operator": (rank >= RANKS["operator"], 400),
     }[policy]
@@ -224,6 +228,8 @@ def check_route(rules, endpoint, method, template, policy):
         expected = expected_status(rules, policy, rank, key, order_key)
         if token and not rank and (body is CART or template.startswith("/v1/purchases/")):
             expected = 401  # an invalid token with a secret key
+        if rules.shop and not rank and template.startswith("/v1/purchases/"):
+            expected = 401
         path = template.format(n=number) + "?unknown=1" * (policy in ("manage", "operator"))
         sent = uuid.uuid4().hex if policy == "purchase" and (expected == 200 or not key) else key
         status, text = send(endpoint, method, path, body, token, sent, slow=slow)
@@ -313,6 +319,7 @@ def test_every_route_with_every_credential(name, faults, settings):
         rules = SimpleNamespace(
             tokens=tokens | {"none": "", "wrong": "w" * 43},
             faults=faults,
+            shop=name == "shop",
             restricted=name == "shop" or bool(settings),
             secret_keys={CART_KEY, PLAIN_KEY} if name == "shop" else {CART_KEY},
         )

@@ -148,14 +148,10 @@ def test_unusual_requests_hide_and_leak_nothing(store):
     cart = {"item": "odd", "quantity": 1, "customer": CUSTOMER}
     store.send(boss, "POST", "/v1/orders", {"lines": cart, "title": [[cart]], "uses": cart})
     assert CUSTOMER not in store.cli("logs", "--audit")
-    number = store.send(till, "POST", "/v1/orders", cart).json()["number"]
-    assert CUSTOMER in store.send(till, "POST", f"/v1/orders/{number}/confirm").text
-    new = store.send(till, "POST", "/v1/orders", cart | {"replaces": number}).json()
-    for _ in range(2):
-        assert store.send(
-            "", "POST", f"/v1/orders/{new['number']}/cancel", key=new["request_id"]
-        ).ok
-    assert len(store.audit(name="anonymous", order=str(new["number"]), outcome="ok")) == 1
+    key = uuid.uuid4().hex
+    number = store.send(till, "POST", "/v1/orders", cart, key).json()["number"]
+    assert CUSTOMER in store.send(till, "POST", f"/v1/orders/{number}/confirm", key=key).text
+    store.send(till, "POST", "/v1/orders", cart | {"replaces": number, "replaces_request_id": key})
     exported, replaced = store.audit(name="till")
     assert exported["order"] == replaced["field.replaces"] == str(number)
 
@@ -178,19 +174,8 @@ def test_a_key_does_not_help_a_revoked_token(store):
     routes += [("POST", f"{path}/{verb}") for verb in ("confirm", "cancel")]
     assert {store.send(token, *each, key=key).status_code for each in routes * 3} == {401}
     assert len(store.audit(name="former", message="denied")) == len(routes)
-    url = f"http://{store.frontend.address}{path}?request_id={key}"
-    assert requests.get(url, auth=("proxy", "password"), timeout=25).json()["state"] == "held"
+    assert store.send(store.cluster.operator_token(), "GET", path).json()["state"] == "held"
     assert key not in store.cli("logs", "--audit")
-
-
-@pytest.mark.parametrize("verb", ["confirm", "cancel"])
-def test_a_write_by_key_alone_has_one_line(store, verb):
-    """Wrong keys and repetitions add none."""
-    order, before = hold(store), len(store.audit(method="POST"))
-    path, keys = f"/v1/orders/{order['number']}/{verb}", ("w" * 16, *[order["request_id"]] * 2)
-    assert [store.send("", "POST", path, key=key).status_code for key in keys] == [401, 200, 200]
-    (line,) = store.audit(method="POST")[before:]
-    assert (line["name"], line["order"]) == ("anonymous", str(order["number"]))
 
 
 @pytest.mark.parametrize(("customer", "changed"), [(CUSTOMER, "no"), ("heir", "yes")])

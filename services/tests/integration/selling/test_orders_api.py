@@ -44,7 +44,7 @@ class Api:
     def __call__(self, status, route, body=None, *, key="", public=False):
         method, path = route.split(" ", 1)
         headers = {} if public else {"Authorization": f"Bearer {self.cluster.operator_token()}"}
-        if key or method != "GET":
+        if key or (method != "GET" and not path.startswith("orders/")):
             headers["Idempotency-Key"] = key or unique()
         url = f"{self.url}/v1/{path}"
         response = requests.request(method, url, json=body, headers=headers, timeout=60)
@@ -297,16 +297,14 @@ def test_the_sdk_reports_windows_replacements_and_conditions(api):
 
 
 @pytest.mark.acceptance
-def test_a_plain_purchase_stays_readable_without_the_catalog():
-    """Only a local read still has a state."""
+def test_only_a_local_read_returns_an_order_without_the_catalog():
     with LocalCluster.fresh(COUNTS, cache_mode="off", settings=PATIENT) as cluster:
         api = Api(cluster)
         order = api(201, "POST orders", line("1"))
         assert api(200, "GET orders/1") == order  # now the order group has recorded it
         cluster.kill("catalog-0")
         assert api(200, "GET orders/1?read=local") == order
-        del order["state"]
-        assert api(200, "GET orders/1") == order
+        api(503, "GET orders/1")
 
 
 def test_sales_are_reported_with_the_items_that_they_use(api):
@@ -361,7 +359,7 @@ def test_the_pages_of_the_csv_export_join_into_one_safe_file(api):
         keys = [client.place_order({item: 2}, customer=customer).request_id for _ in range(257)]
     headers = {"Authorization": f"Bearer {api.cluster.operator_token()}"}
     get = partial(requests.get, headers=headers, timeout=60)
-    first = get(f"{api.url}/v1/orders.csv", params={"customer": customer})
+    first = get(f"{api.url}/v1/orders.csv", params={"customer": customer, "limit": 256})
     oldest = int(first.text.splitlines()[1].partition(",")[0])
     api(201, "POST orders", {"lines": [line(item, 1)], "replaces": oldest})  # after the first page
     second = get(api.url + first.links["next"]["url"])

@@ -57,7 +57,7 @@ def feed_from_now(client):
 
 
 def test_a_hold_is_confirmed_and_cancelled(store, client):
-    """The order's key replaces a token, and a retry sees the current state."""
+    """The order's key does not replace a token, and a retry sees the current state."""
     feed, cart = feed_from_now(client), [Line("poster", 1, 500), ("ticket", 2), ("poster", 2)]
     held = client.place_order(cart, "a&b é", 600)
     assert (held.state, held.total, client.lookup("poster").held) == ("held", 10500, 3)
@@ -66,7 +66,8 @@ def test_a_hold_is_confirmed_and_cancelled(store, client):
     assert client.order(held.number).state == "held"
     with Client(store.frontends()) as visitor:
         assert visitor.cancel(held.number).reason == visitor.buy("poster").reason == "unauthorized"
-        assert visitor.confirm(held.number, held.request_id).state == "confirmed"
+        assert visitor.confirm(held.number, held.request_id).reason == "unauthorized"
+    assert client.confirm(held.number, held.request_id).state == "confirmed"
     assert client.cancel(held.number).state == client.cancel(held.number).state == "cancelled"
     late = client.confirm(held.number)
     assert (late.reason, late.state) == ("order_state", "cancelled")
@@ -137,7 +138,9 @@ def test_commands_run_a_sale_locally_and_remotely(store, run, monkeypatch):
     for listing in ("orders --last 1", f"orders --customer cy {read}", f"orders {number}"):
         assert {"20.00", "held", "cy"} <= set(run(listing).split())
     run(f"cancel {number} --key the-key-of-a-lost-order {sell}", 1)
-    run(f"confirm {number} --key {order['request_id']} {url}")
+    assert "--key" in run(f"confirm {number} {sell}", 1)
+    assert "--replaces-request-id" in run(f"buy mug --replaces {number} {sell}", 1)
+    run(f"confirm {number} --key {order['request_id']} {sell}")
     run(f"cancel {number}")
     assert "cancelled" in run(f"confirm {number}", 1)
     assert "order.cancelled" in run(f"events {read}").splitlines()[-1]

@@ -2,12 +2,13 @@
 
 import argparse
 import sys
+from dataclasses import replace
 from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
 
 from emporium.cli.selection.advice import complete
-from emporium.cli.selection.options import add_routes
+from emporium.cli.selection.options import add_routes, use_of
 from emporium.cli.selection.store_client import (
     idempotency_key,
     nonempty_text,
@@ -19,7 +20,7 @@ from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
 from emporium.cli.shared.shop_output import print_order
-from emporium.client.http_client import Line, Order, Refused, Unknown
+from emporium.client.http_client import Line, Refused, Unknown
 from emporium.client.outcomes import OrderOutcome
 from emporium.client.responses import MALFORMED_STATUSES
 from emporium.core.contracts.rules.attributes import EXTENDED_CART_ATTRIBUTES
@@ -28,6 +29,8 @@ from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
 from emporium.core.ops.config.arguments import whole_number
 from emporium.local.errors import LocalError
+
+_KEY_OPTIONS = {"request_id": "--key", "replaces_request_id": "--replaces-request-id"}
 
 
 def register(commands: Commands) -> None:
@@ -70,8 +73,8 @@ def register(commands: Commands) -> None:
         parser.add_argument(
             "--key",
             type=idempotency_key,
-            help="the order's idempotency key; it must match, and replaces a token unless the"
-            " store is private (default: none)",
+            help="idempotency key that placed the order; required with the sell token"
+            " (default: none)",
         )
         if name == "cancel":
             parser.add_argument(
@@ -96,6 +99,8 @@ def _line(text: str) -> tuple[str, int, Decimal | None]:
 
 def buy(arguments: argparse.Namespace, console: Console) -> int:
     """Place an order, and print it."""
+    if arguments.replaces and not arguments.replaces_request_id:
+        _act_as_staff(arguments)
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         lines = [Line(item, n, minor_units(price, decimals)) for item, n, price in arguments.lines]
@@ -115,18 +120,20 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
 
 def settle(arguments: argparse.Namespace, console: Console) -> int:
     """Confirm or cancel an order, and print it."""
+    if not arguments.key:
+        _act_as_staff(arguments)
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
         action = store.confirm if arguments.command == "confirm" else cancel
         outcome = action(arguments.number, arguments.key or "")
-    if isinstance(outcome, Order) and (successor := outcome.replaced_by):
-        raise LocalError(
-            f"nothing was cancelled: order {outcome.number} was replaced by order {successor}",
-            f"see `emporium orders {successor}`",
-        )
     retry = "it is safe to repeat the command"
     return _report(outcome, retry, console, decimals, arguments)
+
+
+def _act_as_staff(arguments: argparse.Namespace) -> None:
+    """Select the manage token on Kubernetes, because the sell token needs the order's key."""
+    arguments.store_use = replace(use_of(arguments), role="manage")
 
 
 def _report(
@@ -155,7 +162,15 @@ def _report(
             raise LocalError(f"item {outcome.item}: the price is now {price}", hint)
         if outcome.reason == "unauthorized":
             raise LocalError(outcome.detail, status_hint(HTTPStatus.UNAUTHORIZED, arguments))
-        hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
-        raise LocalError(outcome.detail, hint)
+        raise LocalError(outcome.detail, _hint(outcome))
     print_order(console, outcome, as_json=arguments.json, decimals=decimals)
     return 0
+
+
+def _hint(refused: Refused) -> str:
+    if refused.replaced_by:
+        return f"see `emporium orders {refused.replaced_by}`"
+    if refused.reason == "customer_required":
+        return "pass --customer ID"
+    field = refused.detail.partition(" ")[0]
+    return f"pass {_KEY_OPTIONS[field]} KEY" if field in _KEY_OPTIONS else ""

@@ -55,8 +55,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--key",
         type=idempotency_key,
-        help="idempotency key of order NUMBER; it replaces a token unless the store is private"
-        " (default: none)",
+        help="idempotency key of order NUMBER, which must match (default: none)",
     )
     add_json(parser)
     parser.set_defaults(run=show_orders)

@@ -24,8 +24,8 @@ class Limits:
     sell_token: str = field(default="", repr=False)
     read_token: str = field(default="", repr=False)
     ordering_needs_token: bool = False
-    # If true, the idempotency keys of plain purchases are secret, like those of carts. Presenting a
-    # secret key proves ownership of its order.
+    # True in a shop, where an idempotency key authorizes nothing, and no order's key is logged or
+    # shown to the read token.
     keys_private: bool = False
     controls: bool = True  # whether the fault, load and scenario routes exist
     # While a token is being rotated, both its old and its new value are valid.

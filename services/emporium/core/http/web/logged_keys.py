@@ -1,8 +1,8 @@
 """Decides how idempotency keys appear in logs.
 
-A cart's key is secret, because anyone who knows it can cancel the order. With
-`Limits.keys_private`, that holds for every order. Keys are therefore logged as digests unless the
-route has marked the key as public.
+A cart's key is secret, because anyone who knows it can cancel the order. A shop's
+keys (`Limits.keys_private`) may contain its backend's own ids. Keys are therefore logged as digests
+unless the route has marked the key as public.
 """
 
 from http import HTTPStatus

@@ -1,13 +1,12 @@
 """Reads orders with their current states, at any feature level.
 
-A result is either an `Order`, which has a state such as held or cancelled, or its base class
-`Sale`, which records a plain purchase without a state. A `Sale` is returned when the state is
-unknown. The fields of a `Sale` never change, so an order replica can serve it even while the
-catalog has no majority.
+An `Order` has a state such as held or cancelled. Its base class `Sale` records a plain purchase
+without a state. The fields of a `Sale` never change, so an order replica can serve it even while
+the catalog has no majority. Only `find` returns a bare `Sale`; the other reads fail if they cannot
+learn the state.
 """
 
 from dataclasses import dataclass
-from math import inf
 from typing import Final
 
 from emporium.core.contracts.messages.catalog_requests import Order, Sale
@@ -62,17 +61,16 @@ class OrderReader:
         return found.sale if isinstance(found, OrderFound) else None
 
     async def current(self, sale: Sale, level: str = LINEARIZABLE) -> Sale:
-        """Return `sale` with its current state, reading the order again if necessary. If the state
-        cannot be read, this raises an error for an `Order`, and returns a bare `Sale` unchanged."""
+        """Return `sale` with its current state, reading the order again if necessary."""
         if isinstance(sale, Order):
-            return sale if level == LOCAL else await self._reread(sale, level, inf)
-        deadline = self.cluster.now_ms() + STATE_TIMEOUT_MS
-        if await self._none_cancelled(level, deadline):
+            if level == LOCAL:
+                return sale
+        elif await self._none_cancelled(level):
             return confirmed(sale)
-        try:
-            return await self._reread(sale, level, deadline - self.cluster.now_ms())
-        except errors.ServiceError, errors.FeatureNotEnabled:
-            return sale
+        orders = (await self._states(ListOrders(sale.number - 1, 1, level))).orders
+        if not orders or orders[0].request_id != sale.request_id:
+            raise errors.NotServing(f"the state of order {sale.number} is unavailable")
+        return orders[0]
 
     async def history(self, number: int) -> OrderHistory | None:
         """Read the states that an order has passed through, or None if it does not exist. Needs
@@ -84,18 +82,15 @@ class OrderReader:
 
     async def page(self, after: int, limit: int, level: str, customer: str = "") -> Page:
         """Up to `limit` orders with numbers above `after`. Large orders shorten the page."""
-        if not customer and not feature_level.known_enabled(self.cluster):
+        if customer:
+            return await self._list(ListOrders(after, limit, level, customer))
+        if not feature_level.known_enabled(self.cluster):
             found = await self.reader.orders_since_async(after, level)
             sales = found.orders[:limit]
             more = bool(sales) and sales[-1].number < found.watermark
-            if not sales or await self._none_cancelled(
-                level, self.cluster.now_ms() + STATE_TIMEOUT_MS
-            ):
+            if not sales or await self._none_cancelled(level):
                 return Page(tuple(map(confirmed, sales)), more, found.watermark)
-            has_carts = any(isinstance(sale, Order) for sale in sales)
-            if not has_carts and not feature_level.known_enabled(self.cluster):
-                return Page(sales, more, found.watermark)
-        return await self._list(ListOrders(after, limit, level, customer), inf)
+        return await self._states(ListOrders(after, limit, level))
 
     async def newest(
         self, before: int, limit: int, customer: str = ""
@@ -103,7 +98,7 @@ class OrderReader:
         """Up to `limit` orders below the number `before` (0: no bound), newest first, and the
         `before` of the next page."""
         if customer:
-            page = await self._list(ListNewest(customer, before, limit), inf)
+            page = await self._list(ListNewest(customer, before, limit))
             return page.orders, page.orders[-1].number if page.more else None
         before = before or (await self.page(LAST_NUMBER, 1, LINEARIZABLE)).watermark + 1
         first = max(1, before - limit)
@@ -116,10 +111,11 @@ class OrderReader:
             first = max(page.orders[-1].number + 1, (first + before) // 2)
         return (), None
 
-    async def _none_cancelled(self, level: str, deadline: float) -> bool:
+    async def _none_cancelled(self, level: str) -> bool:
         """Whether no order can have been cancelled, because the store is below the feature level
         that introduced cancellation. Except for a local read, the catalog must confirm that."""
         cluster = self.cluster
+        deadline = cluster.now_ms() + STATE_TIMEOUT_MS
         while not feature_level.known_enabled(cluster):
             if level == LOCAL or await feature_level.confirmed_disabled(cluster, deadline):
                 return True
@@ -128,15 +124,16 @@ class OrderReader:
             await cluster.await_change(cluster.last_change, POLL_MS)
         return False
 
-    async def _reread(self, sale: Sale, level: str, timeout_ms: float) -> Sale:
-        orders = (await self._list(ListOrders(sale.number - 1, 1, level), timeout_ms)).orders
-        if not orders or orders[0].request_id != sale.request_id:
-            raise errors.NotServing(f"the state of order {sale.number} is unavailable")
-        return orders[0]
+    async def _states(self, query: ListOrders) -> Page:
+        """Like `_list`, for a read that every feature level serves once the catalog responds."""
+        try:
+            return await self._list(query)
+        except errors.FeatureNotEnabled:
+            raise errors.NotServing("the orders' states are unavailable") from None
 
-    async def _list(self, query: ListOrders | ListNewest, timeout_ms: float) -> Page:
+    async def _list(self, query: ListOrders | ListNewest) -> Page:
         level = query.read if isinstance(query, ListOrders) else LINEARIZABLE
-        found = await self.reader.ask_async("order", query, level, timeout_ms)
+        found = await self.reader.ask_async("order", query, level)
         if not isinstance(found, OrderList):
             raise errors.NotServing("unexpected response from the order replica")
         return Page(found.orders, found.more, found.watermark)

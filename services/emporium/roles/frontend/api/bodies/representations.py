@@ -3,8 +3,6 @@
 from collections.abc import Iterable
 from functools import lru_cache
 
-from msgspec import UNSET
-
 from emporium.core.contracts.messages.catalog_requests import ItemDetails, ItemView, Sale
 from emporium.core.contracts.messages.events import EXPIRED, HELD, Line
 from emporium.core.contracts.rules.attribute_kinds import time_text
@@ -50,7 +48,7 @@ def item_of(view: ItemView) -> responses.Item:
 
 def order_of(sale: Sale) -> responses.Order:
     """The response body for an order, including the secret fields that `order_access.Viewer` hides.
-    `state` is omitted if `sale` is a bare `Sale` record, which does not store a state."""
+    A bare `Sale` is shown as confirmed, so read its state first (`OrderReader.current`)."""
     order = as_order(sale)
     lines = order.lines
     # Clients of earlier releases expect `item`, `quantity` and `price` in every order of a list, so
@@ -68,6 +66,6 @@ def order_of(sale: Sale) -> responses.Order:
         total=total_of(lines),
         customer=order.customer or None,
         expires_at=expiry(order.state, order.expires_at),
-        state=order.state if order is sale else UNSET,
+        state=order.state,
     )
     return filled(body, order)

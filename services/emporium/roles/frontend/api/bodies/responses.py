@@ -68,8 +68,7 @@ class OrderLine(Struct):
 class Order(Struct):
     """An order. `item`, `quantity` and `price` repeat its only line; with several lines they are
     "", the sum of the quantities, and 0. `request_id` is its idempotency key. A caller who may not
-    see the key or the customer gets "" as `request_id` and null as `customer`. `state` is absent if
-    the order was placed as a Purchase and the catalog is unavailable."""
+    see the key or the customer gets "" as `request_id` and null as `customer`."""
 
     number: int
     item: str
@@ -82,7 +81,7 @@ class Order(Struct):
     total: Annotated[int, Meta(ge=0, description="The sum of all lines in cents")]
     customer: str | None
     expires_at: Timestamp | None
-    state: OrderStatus | UnsetType = UNSET
+    state: OrderStatus
 
 
 class OrderPage(Struct):

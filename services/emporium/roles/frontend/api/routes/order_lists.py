@@ -7,7 +7,7 @@ for `read=local`, the frontend fetches one page and filters it itself.
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from emporium.core.contracts.messages.catalog_requests import Order, Sale
+from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
 from emporium.core.contracts.messages.order_selection import (
     OrderFilter,
@@ -108,6 +108,4 @@ class OrderLister:
     def _matching(self, sales: Sequence[Sale]) -> Sequence[Sale]:
         if not self._scans:
             return sales
-        if self._wanted.state and not all(isinstance(each, Order) for each in sales):
-            raise errors.NotServing("the states of the orders are unavailable")
         return [each for each in sales if self._wanted.matches(as_order(each))]

@@ -53,7 +53,12 @@ from emporium.roles.frontend.api.bodies import fields, rejections, responses, wr
 from emporium.roles.frontend.api.bodies.fields import Cancellation
 from emporium.roles.frontend.api.bodies.representations import order_of
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE, write_headers
-from emporium.roles.frontend.api.routes.order_access import Viewer, has_customer_data
+from emporium.roles.frontend.api.routes.order_access import (
+    Viewer,
+    has_customer_data,
+    require_order_key,
+    require_reader,
+)
 from emporium.roles.frontend.api.routes.order_lists import FILTERS, OrderLister
 from emporium.roles.frontend.api.routes.purchasing import purchase_queue, submit
 from emporium.roles.frontend.dependencies import FrontendDependencies
@@ -112,7 +117,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
         # A retry returns the existing order. A caller who knows a secret idempotency key, such as a
         # cart's key, can therefore use this route to read the order. The routes that read an order
-        # by its key reject an invalid token, so this route does too.
+        # reject an invalid token, so this route does too.
         if has_secret_key and not limits.ordering_needs_token:
             access.reject_invalid_token(limits)
         # A replacement requires the sell token. Otherwise a buyer could extend a hold by replacing
@@ -120,6 +125,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         if replaces := "replaces" in body:
             access.require(limits, access.SELL)
             audit.begin_write(limits, cancels=True)
+            require_order_key(limits, "replaces_request_id", body.get("replaces_request_id", ""))
         del body  # free it early, because thousands of requests may be waiting below
         web.allow_purchase(limits, purchase.request_id)
         order: Sale
@@ -129,7 +135,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 case OrderRecorded() if not outcome.repeated:
                     order = as_order(outcome.sale)
                 case OrderRecorded():  # a retry, so the order's state may have changed
-                    order = await orders.current(outcome.sale)
+                    order = await _repeated(orders, outcome.sale)
                 case OrderResult():
                     order = outcome.order
                 case _:
@@ -160,6 +166,7 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
     @routes.get("/v1/orders/<number>")
     @async_route
     async def get_order(number: str) -> Reply:
+        require_reader(limits)
         query = web.parameters("request_id", "read")
         wanted = fields.ORDER_NUMBER.parse(number)
         level = fields.READ.read(query)
@@ -195,6 +202,7 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
     @routes.get("/v1/purchases/<request_id>")
     @async_route
     async def find_purchase(request_id: str) -> Reply:
+        require_reader(limits)
         access.reject_invalid_token(limits)
         web.parameters()
         wanted = fields.KEY_IN_PATH.parse(request_id)
@@ -205,6 +213,16 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
             wanted, found.state, found.number or UNSET, found.reason or UNSET
         )
         return json_reply(state, 200, NO_STORE)
+
+
+async def _repeated(orders: OrderReader, sale: Sale) -> Sale:
+    """The current state of a retried purchase. A failure is not definite, because the frontend's
+    own earlier attempt may have placed the order."""
+    try:
+        return await orders.current(sale)
+    except errors.ServiceError as error:
+        detail = f"order {sale.number} exists, but its state is unavailable; repeat the request"
+        raise errors.OutcomeUnknown(sale.request_id, detail) from error
 
 
 async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
@@ -224,10 +242,13 @@ async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
 async def _settle_route(
     dependencies: FrontendDependencies, number: str, state: Literal["confirmed", "cancelled"]
 ) -> Reply:
-    started = arrival_ms(dependencies.clock)
-    proof = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
-    key = request_ids.given({})
-    change = SettleOrder(key or proof or new_request_id(), fields.ORDER_NUMBER.parse(number), state)
+    started, limits = arrival_ms(dependencies.clock), dependencies.limits
+    if limits.keys_private:
+        access.require(limits, access.SELL)
+    in_query = fields.KEY_IN_QUERY.read(web.parameters("request_id"))
+    in_header = request_ids.given({})
+    label = in_header or in_query or new_request_id()
+    change = SettleOrder(label, fields.ORDER_NUMBER.parse(number), state)
     if web.has_body() and (content := web.body(web.JSON, "")):
         known = validation.field_names(Cancellation) if state == CANCELLED else ()
         if document := web.json_fields(content, *known):
@@ -236,32 +257,33 @@ async def _settle_route(
                 change = _ConditionalSettle(
                     change.request_id, change.number, state, if_state=required
                 )
-    viewer = Viewer.current(dependencies.limits, key, proof)
+    viewer = Viewer.current(limits, in_query or in_header)
+    require_order_key(limits, "request_id", viewer.key)
     if viewer.scope < access.SELL:
-        access.reject_invalid_token(dependencies.limits)
+        access.reject_invalid_token(limits)
     await next_pass()
-    result, timings = await _settle(dependencies, viewer, change, proof)
+    result, timings = await _settle(dependencies, viewer, change)
     await next_pass()
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     order = viewer.view(result.order)
     if result.repeated:
         audit.note("unchanged")
         if has_customer_data(order) and not viewer.owns(result.order):
-            audit.export(dependencies.limits, routine=1, order=order.number)
+            audit.export(limits, routine=1, order=order.number)
     elif viewer.scope < access.SELL:
-        audit.written_with_key(dependencies.limits)
+        audit.written_with_key(limits)
     headers["Emporium-Changed"] = "false" if result.repeated else "true"
     return encoded_reply(documents.encode_struct(order), headers)
 
 
 async def _settle(
-    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder
 ) -> tuple[OrderResult, dict[str, float]]:
-    """Confirm or cancel an order, if the caller is authorized. `named` is the `request_id` query
-    parameter, which must be empty or the order's idempotency key."""
+    """Confirm or cancel an order, if the caller is authorized and any key that it presented is
+    the order's."""
     async with single_permit():
-        if named or viewer.scope < access.SELL:
-            change = await _authorized(dependencies, viewer, change, named)
+        if viewer.key or viewer.scope < access.SELL:
+            change = await _authorized(dependencies, viewer, change)
         try:
             outcome, timings = await dependencies.writer.submit_async(
                 ORDER, change, change.request_id, in_turn=False
@@ -279,21 +301,24 @@ async def _settle(
         detail = f"the outcome for order {change.number} is unknown; repeat the request"
         raise errors.OutcomeUnknown(change.request_id, detail)
     order = outcome.order
+    # A replaced order may have the state `cancelled`, but its successor keeps the units.
+    if successor := order_attributes(order).replaced_by:
+        detail = (
+            f"order {order.number} cannot be {change.state}, because it was replaced;"
+            f" use order {successor}"
+        )
+        raise errors.WrongOrderState(detail).with_members(state=order.state, replaced_by=successor)
     if order.state != change.state:
         cause = "a sale to the store" if order.side == SELL else order.state
         detail = f"order {order.number} is {cause} and cannot be {change.state}"
-        members: dict[str, str | int] = {"state": order.state}
-        if successor := order_attributes(order).replaced_by:
-            members["replaced_by"] = successor
-            detail += f"; it was replaced by order {successor}"
-        elif isinstance(change, _ConditionalSettle) and order.side != SELL:
+        if isinstance(change, _ConditionalSettle) and order.side != SELL:
             detail = f"order {order.number} is {order.state}, not {change.if_state}"
-        raise errors.WrongOrderState(detail).with_members(**members)
+        raise errors.WrongOrderState(detail).with_members(state=order.state)
     return outcome, timings
 
 
 async def _authorized(
-    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
+    dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder
 ) -> SettleOrder:
     """Ensure that `change` applies only if the caller has presented the order's idempotency key,
     and return the request to submit.
@@ -304,35 +329,33 @@ async def _authorized(
     number alone may now identify a different order.
     """
     number, may_sell = change.number, viewer.scope >= access.SELL
-    keys = {named} if may_sell else set(viewer.keys)
     if (
         change.state == CONFIRMED
-        and len(keys) == 1
+        and viewer.key
         and feature_level.known_enabled(dependencies.cluster, KeyedConfirmation.min_level)
     ):
-        carts_only = not (may_sell or viewer.all_keys_secret)
         return KeyedConfirmation(
-            change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
+            change.request_id, number, CONFIRMED, order_key=viewer.key, carts_only=not may_sell
         )
     # If the store is known to have lost committed orders, the read below could wrongly report "not
     # found".
     if dependencies.faults.lacks_orders():
         raise errors.NotServing(ORDERS_MISSING.reason)
     orders = OrderReader(dependencies.cluster, dependencies.reader)
-    sale = await orders.find(number, recent=True) if viewer.keys else None
-    if not may_sell and (sale is None or not viewer.owns(sale)):
-        raise _key_error(number, authorized=False)
-    if named and not (sale and request_ids.may_read(dependencies.limits, named, sale.request_id)):
-        raise _key_error(number, authorized=True)
+    sale = await orders.find(number, recent=True) if viewer.key else None
+    if sale is None or not (viewer.names(sale) if may_sell else viewer.owns(sale)):
+        raise _key_error(number, authorized=may_sell)
     return change
 
 
 def _key_error(number: int, *, authorized: bool) -> errors.EmporiumError:
     if authorized:
-        return errors.NotFound(f"order {number} does not exist or has another idempotency key")
+        return errors.NotFound(
+            f"order {number} does not exist or has another idempotency key; send the key that"
+            " placed it as request_id"
+        )
     return errors.OrderKeyRequired(
-        "this route requires the sell, manage or operator token, or the idempotency key"
-        " of an order whose key is not public"
+        "this route requires the sell, manage or operator token, or a cart's idempotency key"
     )
 
 

@@ -1,8 +1,8 @@
 // One attempt to place a purchase or to look it up. Each returns the fields that change in the
 // purchase, and throws RequestError if the outcome is still unknown.
 
-import { mayOrder, withToken } from "./access.js";
-import { call, isProblem, pathTo, rejectsKey, request } from "./api.js";
+import { callAs, mayOrder, withToken } from "./access.js";
+import { isProblem, pathTo, rejectsKey, request } from "./api.js";
 import { emit } from "./model.js";
 
 const PERMANENT = [400, 401, 403, 405, 413, 415, 431]; // the same request would fail again
@@ -73,7 +73,7 @@ export async function send(purchase) {
 
 /** Asks for the outcome without buying. */
 export async function lookUp({ key }) {
-  const found = await call(pathTo`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
+  const found = await callAs("read", pathTo`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
   const { number, reason } = found;
   if (found.state === "recorded" && Number.isInteger(number)) return { state: "order", number };
   if (found.state === "refused") return { state: "refused", rejection: { reason } };

@@ -6,7 +6,7 @@
 // longer has the order, as after a restore. `interrupted` is an intent from another frontend, which
 // only the visitor can repeat.
 
-import { cartsEnabled, hasScope, withToken } from "./access.js";
+import { callAs, cartsEnabled, hasScope, withToken } from "./access.js";
 import { call, isProblem, pathTo, withQuery } from "./api.js";
 import { orderFields } from "./attempts.js";
 import { announce, pause } from "./dom.js";
@@ -47,7 +47,7 @@ const isOrder = ({ key, number }) => (order) => order.number === number && order
 async function read(purchase) {
   const { key, number } = purchase;
   try {
-    return orderFields(await call(pathTo`v1/orders/${number}`, isOrder(purchase), { key }));
+    return orderFields(await callAs("read", pathTo`v1/orders/${number}`, isOrder(purchase), { key }));
   } catch (error) {
     if (isProblem(error, "not-found")) return MISSING;
     throw error;
@@ -76,7 +76,7 @@ async function attempt(purchase) {
   // The parameter protects another customer's order that has this number since a restore.
   const path = withQuery(pathTo`v1/orders/${number}/${intent}`, { request_id: key });
   const post = (token) => call(path, isOrder(purchase), { method: "POST", token });
-  const byKey = () => lines && !model.private;
+  const byKey = () => lines && !model.private && model.cluster && model.cluster.edition !== "shop";
   const done = { intent: null, trouble: null };
   try {
     return { ...done, ...orderFields(await (byKey() ? post() : withToken("sell", post))) };

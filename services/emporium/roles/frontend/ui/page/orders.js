@@ -1,7 +1,7 @@
 // Orders: the ledger from its newest entry, and a search by number or key.
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
-import { call, having, noSuchOrder, pathTo, withQuery } from "./api.js";
+import { having, noSuchOrder, pathTo, withQuery } from "./api.js";
 import { arrange, capitalized, count, dateTime, make, pause, report } from "./dom.js";
 import { on } from "./model.js";
 import { money, totalOf } from "./money.js";
@@ -63,11 +63,11 @@ async function find(text) {
     if (mayReadOrders()) return only(text).catch(noSuchOrder(text));
     const own = purchases().find(({ number }) => number === Number(text));
     if (own) return only(text, own.key);
-    throw new Error("Orders are private. Enter the order's idempotency key, or sign in.");
+    throw new Error("Orders are private. Sign in to find one by its number.");
   }
   if (!/^[\w.:-]{16,128}$/.test(text)) throw new Error("Enter an order number or an idempotency key.");
   const isOwn = (data) => data.request_id === text && data.state;
-  const found = await call(pathTo`v1/purchases/${text}`, isOwn);
+  const found = await callAs("read", pathTo`v1/purchases/${text}`, isOwn);
   if (found.state === "recorded") return only(found.number, text);
   if (found.state === "unknown") throw new Error("No purchase with this key was found.");
   const state = found.state === "refused" ? "was rejected" : `is ${found.state}`;

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from emporium.core.contracts.messages import shop_requests as shop
 from emporium.core.contracts.messages.catalog_requests import AskLedgerLength, ItemList, Sale
 from emporium.core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium.core.contracts.messages.order_requests import OrderRecorded, Purchase
 from emporium.core.http.overload.request_queue import RequestPermits
 from emporium.core.http.web.access import Scope
 from emporium.core.ops.coroutines import run_blocking
@@ -116,7 +117,7 @@ def test_sales_metrics_count_a_rejected_cart_but_only_a_successful_one_is_tracke
         (CART, Scope.SELL, "wrong", False, (CART_KEY, "alice", False)),
         (SALE, Scope.PUBLIC, CART_KEY, False, (CART_KEY, None, False)),
         (SALE, Scope.READ, "wrong", True, ("", None, False)),
-        (SALE, Scope.PUBLIC, CART_KEY, True, (CART_KEY, None, True)),
+        (CART, Scope.PUBLIC, CART_KEY, True, (CART_KEY, None, False)),
     ],
 )
 def test_the_callers_token_and_key_decide_if_they_own_an_order_and_see_its_key_and_customer(
@@ -124,7 +125,7 @@ def test_the_callers_token_and_key_decide_if_they_own_an_order_and_see_its_key_a
 ):
     """Only a secret key proves ownership. A caller who cannot cancel an order must never see a
     key that can."""
-    viewer = Viewer(scope, (key,), keys_private)
+    viewer = Viewer(scope, key, keys_private)
     shown = viewer.view(order)
     assert (shown.request_id, shown.customer, viewer.owns(order)) == expected
 
@@ -189,19 +190,18 @@ def test_a_frontend_with_an_outdated_feature_level_never_shows_a_cancelled_order
         assert "confirmed" not in response.text
 
 
-def test_without_a_catalog_majority_reading_a_cart_gets_503_and_reading_a_purchase_omits_its_state(
-    monkeypatch,
-):
-    monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
+def test_without_a_catalog_majority_an_order_is_not_returned_without_its_state(monkeypatch):
+    """A retry's 503 is not definite, because the frontend's own first attempt may have bought."""
     monkeypatch.setattr("emporium.roles.frontend.routing.reading.MOST_TRIES", 3)
     frontend = cart_frontend()
     frontend.store.sales.append(replace(SALE, number=2))
     frontend.store.responses[shop.ListOrders] = Unavailable("no majority")
     assert frontend.client.get("/v1/orders/1").status_code == 503
     assert frontend.client.get("/v1/orders/1?read=local").json["state"] == "held"
-    purchase = frontend.client.get("/v1/orders/2").json
-    assert purchase["request_id"] == CART_KEY
-    assert "state" not in purchase
+    assert frontend.client.get("/v1/orders/2").status_code == 503
+    frontend.store.responses[Purchase] = OrderRecorded(SALE, repeated=True)
+    retry = frontend.client.post("/v1/orders", json=LINE, headers=KEY)
+    assert (retry.status_code, retry.json["definite"]) == (503, False)
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ def everything_that_the_app_promises(edition: str) -> None:
         ask(plain.client, name, data=b"{}", json=None, headers={"Content-Type": "text/plain"})
     ask(plain.client, "placeOrder", json=PURCHASE | {"quantity": 2})
     ask(plain.client, "placeOrder", json=PURCHASE | {"quantity": 9}, headers=OTHER_KEY)
-    ask(plain.client, "changeItem", json={"restock": -9})
+    ask(plain.client, "changeItem", json={"restock": -9}, headers={"Idempotency-Key": "r" * 16})
     private = make_frontend(edition=edition, private=True)
     for name in names:
         if name.startswith(("showLedger", "showAudit", "getOrder", "findPurchase")):
@@ -176,7 +176,7 @@ def of_carts_and_items(edition: str) -> None:
     ask(shop.client, "showSales", "items=unknown")
     shop.store.sales.append(CART)
     shop.store.longest_page = 1
-    ask(shop.client, "exportOrders")
+    ask(shop.client, "exportOrders", "limit=1")
     shop.connections.rule = lambda *_: CursorInvalid()
     ask(shop.client, "exportOrders", f"at=1-{'0' * 32}")
     for name, failure in (
@@ -191,8 +191,8 @@ def of_carts_and_items(edition: str) -> None:
         shop.connections.rule = lambda *_, failure=failure: failure
         ask(shop.client, name)
         shop.connections.rule = shop.store
-        ask(shop.client, name)
-        ask(shop.client, name)
+        for _ in range(2):
+            ask(shop.client, name, headers={"Idempotency-Key": CART.request_id})
 
 
 def of_the_bookstore(shop: Frontend) -> None:

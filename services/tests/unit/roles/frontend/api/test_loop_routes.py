@@ -12,7 +12,7 @@ from emporium.core.http.web import access
 from emporium.core.http.web.loop_routes import LOOP_ROUTES
 from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory import frontend as frontends
-from tests.support.in_memory.cart_frontend import cart_frontend
+from tests.support.in_memory.cart_frontend import CART_KEY, cart_frontend
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 from tests.support.in_memory.loop_server import THREADS, Server
 from tests.unit.roles.frontend.test_event_feed import END, Bench
@@ -60,7 +60,10 @@ def test_flask_routes_are_served_while_more_orders_than_threads_are_in_flight(se
     assert [each.json["request_id"] for each in responses] == keys
 
 
-WRITES = [("", ORDER), ("/1/confirm", b""), ("/1/cancel", b"")]
+WRITES = [
+    ("", ORDER),
+    *((f"/1/{verb}?request_id={CART_KEY}", b"") for verb in ("confirm", "cancel")),
+]
 
 
 @pytest.mark.parametrize(("path", "body"), WRITES)

@@ -29,11 +29,11 @@ def writes(frontend):
     [
         (1, CART_KEY, OPERATOR, 200),
         (1, CART_KEY, OPERATOR | {"Idempotency-Key": OTHER_KEY}, 200),
-        (1, None, OPERATOR | {"Idempotency-Key": OTHER_KEY}, 200),
+        (1, None, OPERATOR | {"Idempotency-Key": OTHER_KEY}, 404),
         (1, CART_KEY, {"Idempotency-Key": OTHER_KEY}, 200),
         (1, OTHER_KEY, OPERATOR, 404),
         (1, OTHER_KEY, OPERATOR | {"Idempotency-Key": CART_KEY}, 404),
-        (1, OTHER_KEY, {"Idempotency-Key": CART_KEY}, 404),
+        (1, OTHER_KEY, {"Idempotency-Key": CART_KEY}, 401),
         (2, CART_KEY, OPERATOR, 404),
         (1, OTHER_KEY, {}, 401),
     ],
@@ -42,7 +42,7 @@ def test_confirm_and_cancel_fail_if_the_request_id_parameter_is_not_the_orders_k
     action, number, parameter, headers, status
 ):
     """After a restore, the order number may belong to another customer. The Idempotency-Key
-    header need not match the order."""
+    header counts only without the parameter."""
     frontend = cart_frontend()
     response = frontend.client.post(
         f"/v1/orders/{number}/{action}", query_string={"request_id": parameter}, headers=headers

@@ -4,7 +4,6 @@
 import { capitalized, dateTime } from "../dom.js";
 import { money } from "../money.js";
 import { makeFields } from "./item-fields.js";
-import { linkTo } from "./navigation.js";
 
 export const AUTOMATIC_REFUND = "Your backend may refund automatically; refund by hand only if you know that it does not.";
 const EVENTS = { held: "is on hold", confirmed: "has just been paid", cancelled: "has been cancelled", expired: "has expired" };
@@ -31,12 +30,9 @@ export function explain(problem, hasUses = false) {
 
 /** The arguments of `notify` after a successful response. */
 export function resultOf({ done, path, body, formerTotal }, { data, response }) {
-  const { number, state, total, replaces, replaced_by: successor } = data;
+  const { number, state, total, replaces } = data;
   const changed = response.headers.get("Emporium-Changed");
   const cancels = /^v1\/orders\/\d+\/cancel$/.test(path);
-  if (cancels && successor) {
-    return ["rejected", "Nothing was cancelled, because this order has been replaced by ", linkTo("order", { id: successor }, `order ${successor}`), "."];
-  }
   const check = ` Ask your colleagues and check the payment before any refund. ${AUTOMATIC_REFUND}`;
   if (changed === "false") {
     return ["unchanged", `Order ${number} was already ${state}, by someone else or by an earlier attempt of this request.${cancels ? check : ""}`];
