@@ -68,7 +68,7 @@ class Commands(Way):
 
     def _run(self, *words):
         with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):
-            code = cli.main([*words, *self._store_options])
+            code = cli.main([*words, "--yes", *self._store_options])
         if code:
             raise NotWrittenError(output.getvalue())
 

@@ -1,9 +1,12 @@
 """Asks for confirmation before a change that cannot be undone."""
 
 import sys
+from typing import Final
 
 from emporium.cli.shared.console import Console
 from emporium.local.errors import CommandLineError
+
+NEEDS_YES: Final = "nothing was changed; add --yes to confirm"
 
 
 def can_ask() -> bool:
@@ -15,7 +18,7 @@ def require_yes(console: Console, command: str, warning: str) -> None:
     """Print `warning`, and ask the user to type `yes`. Raises CommandLineError for any other reply,
     or if standard input is not a terminal."""
     if not can_ask():
-        raise CommandLineError(warning, "nothing was changed; add --yes to confirm")
+        raise CommandLineError(warning, NEEDS_YES)
     console.line(warning, "yellow")
     console.line("Type `yes` to continue:")
     if sys.stdin.readline().strip().lower() != "yes":

@@ -1,4 +1,4 @@
-"""Shows the preview of item writes, and asks before them at a terminal."""
+"""Shows the preview of item writes, and gets consent for the harmful ones."""
 
 import argparse
 import json
@@ -13,7 +13,7 @@ from emporium.admin.importing.store_items import (
     judged,
 )
 from emporium.cli.selection.advice import complete
-from emporium.cli.shared.confirmation import require_yes
+from emporium.cli.shared.confirmation import NEEDS_YES, require_yes
 from emporium.cli.shared.console import Console
 from emporium.client.http_client import Client, StoreError
 from emporium.core.contracts.preview.prediction import Fields
@@ -22,7 +22,7 @@ from emporium.core.contracts.rules.attributes import ITEM_KINDS
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.supply_rules import limit_problem
-from emporium.local.errors import LocalError
+from emporium.local.errors import CommandLineError, LocalError
 
 MAX_SHOWN: Final = 100
 _MAX_EFFECTS: Final = 20
@@ -63,7 +63,7 @@ def review(
         return judged(stored, changes, versions)
 
     shown = judge()
-    asks = any(each.harmful for each in shown.effects) and may_ask(arguments)
+    asks = is_harmful(shown) and not arguments.yes
     if is_new and not asks:
         shown.changes = []  # the command prints the item afterwards
     show(shown, arguments, console, decimals, asks=asks)
@@ -71,10 +71,14 @@ def review(
         confirm(shown, judge)
 
 
-def may_ask(arguments: argparse.Namespace) -> bool:
-    """Whether a person is there to answer, and has not passed --yes."""
-    streams = (sys.stdin, sys.stdout, sys.stderr)
-    return not arguments.yes and all(each and each.isatty() for each in streams)
+def is_harmful(preview: Preview) -> bool:
+    """Whether the changes need consent, even in a script."""
+    return any(each.harmful for each in preview.effects)
+
+
+def at_terminal() -> bool:
+    """Whether a person can see the preview and answer."""
+    return all(each and each.isatty() for each in (sys.stdin, sys.stdout, sys.stderr))
 
 
 def show(
@@ -123,6 +127,8 @@ def _text(name: str, value: Any, decimals: int) -> str:
 
 def confirm(shown: Preview, judge_again: Callable[[], Preview]) -> None:
     """Ask for consent, and then check that the preview still holds. Raises LocalError."""
+    if not at_terminal():
+        raise CommandLineError("the changes have warnings", NEEDS_YES)
     require_yes(Console(sys.stderr), "write", "Write these changes?")
     now = judge_again()
     known = {_harm(each) for each in shown.effects}

@@ -3,7 +3,6 @@
 import json
 import re
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -31,8 +30,13 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture
 def run(run, root):
-    """Runs a command on the store."""
-    return partial(run, data=root / "data")
+    """Runs a command on the store, and confirms its changes."""
+
+    def confirmed(command, *words, **options):
+        yes = ["--yes"] * (command in {"add-item", "edit-item", "restock", "import"})
+        return run(command, *words, *yes, **{"data": root / "data"} | options)
+
+    return confirmed
 
 
 def test_availability_counts_the_hall(run) -> None:

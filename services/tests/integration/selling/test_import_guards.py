@@ -25,7 +25,7 @@ class Shop(Desk):
 
     def warned(self, text):
         """The ids of the rows with a warning."""
-        warnings = json.loads(self.load(text, "--set-stock --json").out)["warnings"]
+        warnings = json.loads(self.load(text, "--set-stock --json --yes").out)["warnings"]
         return {text.splitlines()[n - 1].split(",")[0] for x in warnings for n in x["lines"]}
 
 
@@ -60,9 +60,11 @@ def shop(request, tmp_path, run, monkeypatch):
     indirect=["shop"],
 )
 def test_every_import_is_shown_and_needs_consent(shop, file, options, shown, warns):
-    """A script sees the same numbers, and continues. Without changes, nobody is asked."""
+    """A script stops only at a warning. Without changes, nobody is asked."""
     text = file if isinstance(file, str) else shop.export(**file)
-    asked, loaded = shop.declined(text, options), shop.load(text, options)
+    asked, loaded = shop.declined(text, options), shop.load(text, options, code=2 * warns)
+    if warns:
+        loaded = shop.load(text, f"{options} --yes")
     for output in (asked, loaded):
         assert shown in " ".join(output.out.split())
     effects = [line for line in loaded.err.splitlines() if line.startswith("warning")]
@@ -85,7 +87,7 @@ def test_only_an_edit_takes_seats_from_sold_tickets(shop, uses):
     """A file without records may predate the room."""
     shop.client.change("jazz", uses={"big": 1, "small": 1})
     assert "jazz" in shop.load(f"sku,uses\njazz,{uses}", "--yes", code=1).err
-    shop.load(shop.export(jazz={"uses": uses}))
+    shop.load(shop.export(jazz={"uses": uses}), "--yes")
     assert shop.client.lookup("small").occupied == 15
 
 

@@ -161,9 +161,9 @@ def test_an_import_writes_once_and_only_a_valid_file(client, run, tmp_path):
     list(feed)
     assert run(f"import {path} --json")["stock_kept"] == 1
     run(f"export {tmp_path / 'export'}")
-    run(f"import {next(tmp_path.glob('export/catalog*/*.csv'))} --set-stock")
+    run(f"import {next(tmp_path.glob('export/catalog*/*.csv'))} --set-stock --yes")
     assert not list(feed)
-    run(f"import {path} --set-stock")
+    run(f"import {path} --set-stock --yes")
     assert [(each.item.item, each.item.stock) for each in feed] == [("i1", 9)]
 
 

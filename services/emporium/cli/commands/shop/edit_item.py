@@ -59,7 +59,9 @@ def register(commands: Commands) -> None:
     edit.set_defaults(run=edit_item)
     for parser in (restock, price, add, edit):
         parser.add_argument(
-            "--yes", action="store_true", help="do not ask at a terminal before a harmful change"
+            "--yes",
+            action="store_true",
+            help="confirm a harmful change (default: ask, or fail in a script)",
         )
 
 

@@ -69,7 +69,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--yes",
         action="store_true",
-        help="do not ask at a terminal before writing",
+        help="confirm the changes (default: ask; a script fails only if they are harmful)",
     )
     parser.add_argument(
         "--deduct",
@@ -110,7 +110,8 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         texts = {each.text for each in plan.preview.effects}
         file.warnings.update({text: x for text, x in plan.warnings.items() if text not in texts})
         status.line(complete("\n".join(file.summary())))
-        asks = bool(plan.writes) and not arguments.dry_run and item_changes.may_ask(arguments)
+        needs_consent = item_changes.at_terminal() or item_changes.is_harmful(plan.preview)
+        asks = needs_consent and bool(plan.writes) and not (arguments.dry_run or arguments.yes)
         item_changes.show(plan.preview, arguments, console, decimals, asks=asks)
         if asks:
             item_changes.confirm(plan.preview, lambda: _preview_again(plan, store))
