@@ -2,7 +2,7 @@
 
 import shlex
 from collections import Counter
-from collections.abc import Container, Mapping
+from collections.abc import Container, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -25,6 +25,7 @@ from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.contracts.preview.prediction import DEDUCT
 from emporium.core.contracts.rules.attribute_kinds import json_values
 from emporium.core.contracts.rules.attributes import (
+    EARLIER_SALES_LEVEL,
     EXTENDED_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
     ItemAttributes,
@@ -90,8 +91,12 @@ def plan_import(
     edits.compare(stored, versions, supply)
     if rows := [f"{file.name}:{line}: {cause}" for line, cause in sorted(edits.conflicts)]:
         raise LocalError("\n  ".join(["the file conflicts with the store", *rows]), _ON_CONFLICTS)
-    stored = {**stored, **{name: each.item for name, each in edits.versions.items()}}
-    plan.revisions = {name: each.revision for name, each in edits.versions.items()}
+    if set_stock:
+        plan.counted = {*_counted(file, ids, stored)} - edits.values.keys()
+    # A stock is sent as a difference, which is right only for the revision that it was read with.
+    current = {**versions(sorted(plan.counted)), **edits.versions}
+    stored = {**stored, **{name: each.item for name, each in current.items()}}
+    plan.revisions = {name: each.revision for name, each in current.items()}
     plan.warnings.update(edits.warnings)
     plan.lines, ambiguous = dict(file.inactive), {}
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
@@ -145,13 +150,28 @@ def plan_import(
     return plan
 
 
+def _counted(file: ItemFile, ids: list[str], stored: Mapping[str, ReadItem]) -> Iterator[str]:
+    """The existing items whose stock differs from the file's."""
+    for name, item, source in zip(ids, file.items, file.sources, strict=True):
+        before = stored.get(name)
+        if before and not has_capacity(before) and "stock" in _changes(item, source, before):
+            yield name
+
+
 def _check_level(plan: ImportPlan, level: int) -> None:
     """Check the feature level for all writes at once. Otherwise the store might accept the first
     batches, and reject a later batch that needs a higher level."""
-    for each in EXTENDED_ITEM_ATTRIBUTES:
-        if 0 < level < each.level and any(each.name in w.values for w in plan.writes):
+    needed = {
+        each.name: each.level
+        for each in EXTENDED_ITEM_ATTRIBUTES
+        if any(each.name in write.values for write in plan.writes)
+    }
+    if any(write.before and "stock" in write.values for write in plan.writes):
+        needed["--set-stock"] = EARLIER_SALES_LEVEL  # the first level with revisions
+    for name, lowest in needed.items():
+        if 0 < level < lowest:
             raise LocalError(
-                f"{each.name} needs feature level {each.level}, but the store has level {level}",
+                f"{name} needs feature level {lowest}, but the store has level {level}",
                 "run `emporium upgrade finalize` first; nothing was written",
             )
 
@@ -193,12 +213,6 @@ def _ambiguity(
 ) -> str:
     """The reason why a row's quantity or room is ambiguous, if it is. This applies to rows
     without an `exported` cell, in which an export records the original values."""
-    if has_capacity(before) and file.unread_capacity:
-        column = shlex.quote(file.unread_capacity)
-        return (
-            f"{before.item} has a capacity, but the file has a stock too; pass --column"
-            f" capacity={column} if all of that column counts seats, or --ignore-column {column}"
-        )
     if "stock" in values and deducted(before):
         return (
             f"the stock of {before.item} may or may not include its {deducted(before):,} deducted"

@@ -5,12 +5,12 @@ state: the next run finds only the remaining differences.
 """
 
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from itertools import chain
-from typing import Any, Final
+from typing import Final
 
 from emporium.admin.importing.import_plan import plan_import
 from emporium.admin.importing.store_items import StoreItems, level_of
@@ -29,8 +29,8 @@ _CONFLICTS: Final = ("item_exists", "out_of_stock", "item_changed")
 
 class ItemImport:
     """One import of an item file. `written` lists the acknowledged writes, even after an error.
-    `on_compared` is a progress callback, which is called while the items that were edited in an
-    exported file are read from the store."""
+    `on_compared` is a progress callback, which is called while the edited or counted items are
+    read from the store."""
 
     def __init__(
         self,
@@ -60,29 +60,34 @@ class ItemImport:
         steps_of(plan.writes, plan.sized)  # validates the batches, so that a dry run fails too
         return plan, stored
 
-    def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
-        """Plan the `pending` writes again after a conflict with another client.
+    def _replanned(self, former: ImportPlan, pending: Sequence[ItemWrite]) -> ImportPlan:
+        """Plan the `pending` writes of the `former` plan again after a conflict.
 
         A fresh comparison is used only for the rows of an export, which record their original
         values. For other rows, it would silently undo the sales and edits since the first
-        comparison, so they keep their planned writes. An item that was created in the meantime must
-        equal its row, because no change of it was previewed.
+        comparison, so they keep their planned writes. An item that was created in the meantime, or
+        a counted item that was edited, must equal its row, because that change was not previewed.
         """
         (plan, stored), writes = self._compared(), []
         fresh = {each.item: each for each in plan.writes}
+        counted = [each.item for each in pending if each.item in former.counted]
+        current = StoreItems(self._client).versions(counted)
+        edited = {name for name in counted if current[name].revision != former.revisions[name]}
+        revisions = {name: former.revisions[name] for name in counted}
         for write in pending:
             now = stored.get(write.item)
-            if now and not write.before:
+            if write.item in edited or (now and not write.before):
                 if write.item in fresh:
-                    cause = f"{write.item} was created with other values during the import"
+                    cause = f"another client gave {write.item} other values during the import"
                     raise LocalError(cause, "run the command again to see the remaining changes")
-            elif write.item in plan.revisions:
+            elif write.item in plan.revisions and write.item not in plan.counted | former.counted:
                 writes += [fresh[write.item]] if write.item in fresh else []
+                revisions[write.item] = plan.revisions[write.item]
             elif now and now.stock + write.request().get("restock", 0) < 0:
                 writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))
             else:
                 writes.append(write)
-        return replace(plan, writes=writes)
+        return replace(plan, writes=writes, revisions=revisions, counted=former.counted)
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Write the plan, reporting the items done and their total. Raises StoreError and
@@ -98,7 +103,7 @@ class ItemImport:
                     self._batch_items = len(batch) // 2
                 elif error.reason in _CONFLICTS and conflicts < MAX_CONFLICTS:
                     conflicts += 1  # another client wrote an item or bought the last units
-                    plan = self._replanned(chain(*pending))
+                    plan = self._replanned(plan, [*chain(*pending)])
                     pending = steps_of(plan.writes, plan.sized)
                 else:
                     raise
@@ -113,22 +118,7 @@ class ItemImport:
             if revision := revisions.get(request["item"]):
                 request["if_revision"] = revision
         send = self._client.change_items if batch[0].before else self._client.create_items
-        corrections = _corrections(batch, send(requests))
-        if unguarded := [each for each in corrections if not revisions.get(each["item"])]:
-            self._client.change_items(unguarded)
-
-
-def _corrections(
-    batch: Sequence[ItemWrite], results: Sequence[ReadItem]
-) -> Iterator[dict[str, Any]]:
-    """Yield follow-up requests that remove any stock above the file's count. An import sends the
-    number of units to add instead of the new stock, so two concurrent imports can add the same
-    units twice."""
-    for write, result in zip(batch, results, strict=True):
-        if write.before and "stock" in write.values:
-            stock = max(0, write.values["stock"] + write.before.held - result.held)
-            if result.stock > stock:
-                yield ItemWrite(write.item, {"stock": stock}, result).request()
+        send(requests)
 
 
 def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:

@@ -40,8 +40,9 @@ class ImportPlan:
     changes: list[dict[str, Any]] = field(default_factory=list)  # the writes, as previewed
     preview: Preview = field(default_factory=lambda: Preview([], [], {}))
     # By item id, the revision (a hash of the item's values) that the store had when the plan was
-    # made. It is kept only for items that staff have edited in an exported file.
+    # made. It is kept for the items that staff have edited in an exported file, and the `counted`.
     revisions: dict[str, str] = field(default_factory=dict)
+    counted: set[str] = field(default_factory=set)  # the other items whose stock the file changes
     sized: set[str] = field(default_factory=set)  # the items that have or get a capacity
     lines: dict[str, int] = field(default_factory=dict)  # by item id
 

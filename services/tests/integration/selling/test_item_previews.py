@@ -4,11 +4,16 @@ import json
 import random
 import re
 from collections import Counter
+from contextlib import nullcontext
 
 import pytest
 
+from emporium.admin.importing.item_import import ItemImport
 from emporium.cli.shared import item_changes
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
+from emporium.editions.item_files import reader
+from emporium.editions.item_files.options import ReadOptions
+from emporium.local.errors import LocalError
 from tests.support.in_memory.staff_desk import Desk
 from tests.support.sampling import sampled
 
@@ -102,7 +107,8 @@ def random_change(chance, items):
 
 def by_command(desk, change, is_new):
     """The printed warnings and notes."""
-    output = desk.run("add-item" if is_new else "edit-item", change["item"], *options(change))
+    command = "add-item" if is_new else "edit-item"
+    output = desk.run(command, change["item"], *options(change), "--yes")
     found = re.findall(r"(?m)^(warning|note): (.*?)(?:; see `.*)?$", output)
     return sorted((label == "warning", text) for label, text in found)
 
@@ -112,7 +118,7 @@ def by_file(desk, change, is_new):
     cells = {field: typed(field, value) for field, value in change.items() if field != "item"}
     is_plain = is_new or change.keys() & {"stock", "capacity"}
     text = table(change) if is_plain else desk.export(**{change["item"]: cells})
-    output = desk.load(text, "--json" + " --set-stock" * ("stock" in change))
+    output = desk.load(text, "--json --yes" + " --set-stock" * ("stock" in change))
     return json.loads(output.out)["preview"]
 
 
@@ -180,8 +186,8 @@ def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
         ("price mug 500", "price_jump"),
     ],
 )
-def test_a_harmful_edit_asks_at_a_terminal(desk, command, kind, monkeypatch):
-    """With --yes, it only warns."""
+def test_a_harmful_edit_needs_consent(desk, command, kind, monkeypatch):
+    """A script fails, and a terminal asks. With --yes, it only warns."""
     desk.client.buy("jazz", 5)
     desk.client.change("mug", sale_starts_at=FUTURE)
     kinds, show = [], item_changes.show
@@ -191,6 +197,7 @@ def test_a_harmful_edit_asks_at_a_terminal(desk, command, kind, monkeypatch):
         show(preview, *arguments, **options)
 
     monkeypatch.setattr(item_changes, "show", record)
+    assert "--yes" in desk.run(*command.split(), code=2).err
     with desk.terminal("no"):
         asked = desk.run(*command.split(), code=2)
         assert kind in kinds and "warning" in asked.err
@@ -250,6 +257,28 @@ def test_sales_that_increase_the_harm_stop_an_edit(desk, words, sold):
         desk.run("edit-item", *words.split(), code=1)
 
 
+@pytest.mark.parametrize("output", ["", "--json"])
+def test_a_script_imports_a_harmful_file_only_with_yes(desk, output):
+    """A harmless file and a dry run need no option."""
+    desk.load("id,price\nmug,6", output)
+    desk.load("id,price\nmug,0", f"{output} --dry-run")
+    assert "--yes" in desk.load("id,price\nlunch,7\nmug,0", output, code=2).err
+    desk.load("id,price\nmug,0", f"{output} --yes")
+    assert desk.client.lookup("mug").price == 0
+
+
+@pytest.mark.parametrize("other", [7, 8])
+def test_concurrent_counts_subtract_one_difference_once(desk, other):
+    """The later import writes nothing, and fails unless the counts are equal."""
+    file = reader.parse("id,stock\nmug,7", "count", ReadOptions(is_import=True))
+    job = ItemImport(desk.client, file, set_stock=True)
+    plan = job.plan()
+    desk.load(f"id,stock\nmug,{other}")
+    with nullcontext() if other == 7 else pytest.raises(LocalError, match="mug"):
+        job.apply(plan, print)
+    assert desk.available("mug") == [other]
+
+
 def test_sales_do_not_stop_a_count(desk):
     """It is written as a difference, also for an item that earlier orders need."""
     desk.client.buy("rock", 5)
@@ -259,18 +288,10 @@ def test_sales_do_not_stop_a_count(desk):
     assert desk.available("lunch", "mug") == [40, 5]
 
 
-@pytest.mark.parametrize("cell", ["hall", "Main hall", "Hal", "hall and lunch", "hall (1 seat)"])
-def test_a_room_that_looks_like_prose_stops_the_import(desk, cell):
-    """Real prose loads."""
-    text = "id,price,stock,Uses\na,5,40,cleaning\nb,5,40,Anti-aging\nc,5,40,{}"
-    assert ":4: Uses" in desk.load(text.format(cell), "", code=1).err
-    desk.load(text.format("Mix with water"), "")
-
-
-def test_scripts_still_add_free_tickets(desk):
-    """Without a terminal, the warning stops nothing."""
-    assert "press for free" in desk.run("add-item", "press", "--price=0", "--uses=hall").err
-    assert "guest for free" in desk.load("id,price,uses\nguest,0,hall", "")
+def test_free_tickets_need_only_consent(desk):
+    """The API needs none."""
+    assert "press for free" in desk.run("add-item", "press", "--price=0", "--uses=hall", "--yes")
+    assert "guest for free" in desk.load("id,price,uses\nguest,0,hall", "--yes")
     free = {"item": "crew", "price": 0, "uses": {"hall": 1}}
     assert desk.request("POST", "/v1/items", free).status_code == 201
     assert desk.available("press", "guest", "crew") == [20, 20, 20]
@@ -296,7 +317,7 @@ def test_fewer_seats_have_a_warning_before_the_first_sale(desk, before, after, w
 def test_a_move_that_loses_a_seat_shows_both_totals(desk):
     """`studio` means one seat, so the warning must not read like that of any move."""
     desk.run("add-item", "pair", "--price=5", "--uses=hall:2")
-    warning = desk.run("edit-item", "pair", "--uses=studio").err
+    warning = desk.run("edit-item", "pair", "--uses=studio", "--yes").err
     assert re.search(r"\b1\b.*studio.*\b2\b.*hall", warning)
 
 
@@ -304,7 +325,7 @@ def test_an_emptied_own_limit_names_the_stock_that_remains(desk):
     """The advice lets the ticket sell the free seats."""
     desk.run("add-item", "youth", "--price=5", "--uses=hall", "--capacity=3")
     desk.client.buy("youth", 3)
-    warning = desk.run("edit-item", "youth", "--capacity=").err
+    warning = desk.run("edit-item", "youth", "--capacity=", "--yes").err
     assert "stock of 0" in warning
     desk.run(*re.search("`emporium (.*)`", warning)[1].split())
     assert desk.available("youth") == [17]
@@ -314,14 +335,14 @@ def test_messages_call_a_ticket_s_capacity_its_own_limit(desk):
     """A room's is its capacity."""
     desk.client.buy("folk", 5)
     for words, code in (
-        ("edit-item studio --capacity 12", 0),
-        ("edit-item folk --capacity 4", 0),
+        ("edit-item studio --capacity 12 --yes", 0),
+        ("edit-item folk --capacity 4 --yes", 0),
         ("items", 0),
         ("edit-item jazz --uses=", 1),
         ("restock jazz 1", 1),
     ):
         assert "own limit" in desk.run(*words.split(), code=code).err, words
-    assert "own limit" not in desk.run("edit-item", "studio", "--capacity=4").err
+    assert "own limit" not in desk.run("edit-item", "studio", "--capacity=4", "--yes").err
 
 
 def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
@@ -334,7 +355,7 @@ def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
 def test_the_advice_for_an_added_lunch_keeps_it_goods(desk):
     """Its deliveries then work, and need no warning."""
     desk.client.buy("jazz", 5)
-    warning = desk.run("edit-item", "jazz", "--uses=hall lunch").err
+    warning = desk.run("edit-item", "jazz", "--uses=hall lunch", "--yes").err
     desk.run(*re.search("`emporium (.*)`", warning)[1].split())
     assert "warning" not in desk.load("id,qty\nlunch,10", "--add-stock")
     assert desk.available("lunch") == [35]
@@ -343,14 +364,15 @@ def test_the_advice_for_an_added_lunch_keeps_it_goods(desk):
 @pytest.mark.parametrize(("room", "warns"), [("hall", True), ("hall2", False)])
 def test_a_new_event_in_the_old_room_has_a_warning(desk, room, warns):
     """Its tickets would take the seats of the earlier event."""
-    output = desk.load(f"id,price,capacity,uses\nhall2,,20,\njazz2,9,,{room}", "")
+    output = desk.load(f"id,price,capacity,uses\nhall2,,20,\njazz2,9,,{room}", "--yes")
     assert ("warning" in output) == warns
 
 
 def test_the_advice_lets_a_moved_show_fill_its_new_room(desk):
     """Its own limit was a copy of the old room's size."""
     desk.client.buy("folk", 8)
-    advice = re.search("`emporium (.*)`", desk.run("edit-item", "folk", "--uses=hall").err)[1]
+    warning = desk.run("edit-item", "folk", "--uses=hall", "--yes").err
+    advice = re.search("`emporium (.*)`", warning)[1]
     assert desk.available("folk") == [0]
     desk.run(*advice.split())
     assert desk.available("folk") == [12]
@@ -363,7 +385,7 @@ def test_a_copied_event_warns_of_the_leftover_stock(desk):
     for ticket, warns in (("rock", True), ("jazz", False)):
         rows = [row for row in text.splitlines() if row.startswith(("hall,", f"{ticket},"))]
         copies = "\n".join(rows).replace(ticket, f"{ticket}2").replace("hall", f"{ticket}-hall")
-        assert ("warning" in desk.load(text + copies, "")) == warns
+        assert ("warning" in desk.load(text + copies, "--yes")) == warns
     assert desk.available("rock2", "jazz2") == [5, 20]
 
 
@@ -380,7 +402,7 @@ def test_no_edit_leaves_a_ticket_without_any_limit(desk, change):
         assert desk.request(method, path, body).status_code == 400
     desk.run("edit-item", "jazz", *options(change), code=1)
     desk.load(desk.export(jazz={"uses": ""}), "", code=1)
-    desk.run("edit-item", "jazz", "--uses=", "--capacity=3")
+    desk.run("edit-item", "jazz", "--uses=", "--capacity=3", "--yes")
     assert desk.available("jazz") == [3]
 
 

@@ -2,7 +2,8 @@
 
 import json
 from contextlib import nullcontext
-from dataclasses import replace
+from dataclasses import asdict, replace
+from urllib.parse import unquote
 
 import pytest
 
@@ -20,7 +21,7 @@ class FakeStore:
     def __init__(self):
         self.stored = {each: ReadItem(each, each, "", 1, 5, 1, cached=False) for each in "abc"}
         self.before_write = lambda: None
-        self.has_audit = True
+        self.has_audit, self.level = True, 8
 
     def set(self, item, **values):
         self.stored[item] = replace(self.stored[item], **values)
@@ -30,7 +31,15 @@ class FakeStore:
 
     def get(self, path, _deadline_s=None):
         if path == "/v1/cluster":
-            return {"feature_level": 4}
+            return {"feature_level": self.level}
+        if path.startswith("/v1/sales"):
+            figures = {"revision": "r", "taken": None}
+            items = map(self.stored.get, unquote(path).partition("=")[2].split(","))
+            return {
+                "items": [
+                    {"item": asdict(x), "sold": 5 - x.stock - x.held, **figures} for x in items
+                ]
+            }
         if not self.has_audit:
             raise StoreError("timed out")
         item, cursor = {"": "aa", "a": "bb", "b": ("c", None)}[path.partition("after=")[2]]
@@ -70,7 +79,7 @@ def test_warnings_precede_the_first_write(
     store.before_write = lambda: errors.append(capsys.readouterr().err)
     monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(store))
     path.write_text("sku,stock,on_sale\na,5,\nb,9,\nc,5,false\n")
-    assert main(["import", str(path), "--set-stock", "--json", *dry_run]) == 0
+    assert main(["import", str(path), "--set-stock", "--json", "--yes", *dry_run]) == 0
     out, rest = capsys.readouterr()
     warnings = [each for each in json.loads(out)["warnings"] if each["lines"]]
     assert sorted(each["lines"] for each in warnings) == [*raised, [4]]
@@ -89,14 +98,16 @@ def test_a_conflict_does_not_undo_the_sales_during_an_import():
     assert [each.stock for each in store.items()] == [1, 0, 5]
 
 
-@pytest.mark.parametrize("text", ["uses\na,2,\nb,2,a:1", "Capacity\na,2,\nhall,2,30"])
+@pytest.mark.parametrize(
+    "text", ["uses\na,2,\nb,2,a:1", "Capacity\na,2,\nhall,2,30", "stock\na,2,1"]
+)
 def test_an_unfinalized_store_gets_no_part_of_a_file_with_newer_fields(
     text, tmp_path, capsys, monkeypatch
 ):
     """It would accept the first batch and reject the second."""
     store, path = FakeStore(), tmp_path / "new.csv"
-    store.before_write = pytest.fail
+    store.before_write, store.level = pytest.fail, 4
     monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(store))
     path.write_text(f"sku,price,{text}")
-    assert main(["import", str(path)]) == 1
+    assert main(["import", str(path), *["--set-stock"] * ("stock" in text)]) == 1
     assert "finalize" in capsys.readouterr().err
