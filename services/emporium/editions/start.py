@@ -19,6 +19,7 @@ from emporium.contracts.edition import Edition
 from emporium.core.ops.config.settings import CatalogSettings, Settings
 from emporium.core.ops.errors import SettingsError
 from emporium.core.ops.telemetry import logs
+from emporium.core.ops.text_files import FileError
 from emporium.editions import EditionError, find_edition
 from emporium.editions.item_files.options import ReadOptions
 
@@ -26,11 +27,17 @@ LARGE_FILE_BYTES = 1024 * 1024
 """An item file above this size is read only to bootstrap a new catalog group, and its items are not
 kept in `edition.items`."""
 
+_NO_OPTIONS = (
+    "a replica has no command-line options: convert the file with `emporium check-items FILE"
+    " --output NEW`, or set EMPORIUM_ITEMS_COLUMNS and EMPORIUM_ITEMS_OPTIONS (in the chart,"
+    " itemsColumns and itemsOptions)"
+)
+
 _log = logs.logger("items")
 
 
 class _ItemsOptions(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
-    strict: bool = False
+    strict: bool = True  # accepted, but has no effect
     sheet: str = ""
     round_prices: bool = False
     ignored_columns: tuple[str, ...] = msgspec.field(default=(), name="ignoreColumns")
@@ -102,10 +109,21 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
     except msgspec.DecodeError as error:
         raise ValueError(
             f"EMPORIUM_ITEMS_OPTIONS is {settings.items_options!r}: {error}; it must be a JSON"
-            " object with any of strict, sheet, roundPrices and ignoreColumns"
+            " object with any of sheet, roundPrices and ignoreColumns"
         ) from None
-    options = ReadOptions(edition.name, columns, stock, price_decimals=settings.price_decimals)
-    found = reader.read(settings.items_file, replace(options, **msgspec.structs.asdict(further)))
+    options = ReadOptions(
+        edition.name,
+        columns,
+        stock,
+        ignored_columns=further.ignored_columns,
+        price_decimals=settings.price_decimals,
+        sheet=further.sheet,
+        round_prices=further.round_prices,
+    )
+    try:
+        found = reader.read(settings.items_file, options)
+    except FileError as error:
+        raise FileError(f"{error}\n{_NO_OPTIONS}") from None
     for line in found.summary():
         (_log.warning if found.warnings else _log.info)(line.strip())
     return found.items

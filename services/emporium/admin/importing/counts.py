@@ -1,13 +1,11 @@
-"""Prevents an import from duplicating items, and a stocktaking file from changing prices."""
+"""Prevents an import from duplicating items, or from taking part of a count for its total."""
 
-import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Final
 
 from emporium.admin.importing.converted_ids import ConvertedIds
-from emporium.admin.importing.ticket_rules import lost_rules
 from emporium.client.catalog import ReadItem
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ledger.item_export import RECORD_COLUMN, by_hash, parse_record
@@ -37,18 +35,16 @@ def reviewed(
     `warnings`. Returns the filtered file, and the item id of each remaining row. Raises
     LocalError."""
     split = repeated_lines(file)
-    unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
-    choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
-    is_count = set_stock and file.may_be_valuation
+    unknown = UnknownIds([*ids, *file.inactive], stored)
     no_price = "a new item needs a selling price" if "id" in file.columns else NO_ID_COLUMN
-    items, sources, causes = {}, [], lost_rules(file, ids, stored)
+    items, sources, causes = {}, [], {}
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
-            title = item.title if "title" in given and not is_count else ""
+            title = item.title if "title" in given else ""
             record = parse_record(file.exported[line].record or "") if file.exported else None
             meant = unknown.converted.original(name, title)
-            if is_count or (set_stock and "id" not in file.columns):
+            if set_stock and "id" not in file.columns:
                 meant = meant or unknown.namesake(item.title)
             if record and (former := record.owner(unknown.by_hash)):
                 causes[line] = _RENAMED.format(former, name)
@@ -56,19 +52,13 @@ def reviewed(
                 causes[line] = _duplicates(name, meant)
             elif "price" not in given and ("capacity" not in given or item.on_sale):
                 causes[line] = unknown.cause(name, item.title, no_price)
-            elif file.may_be_valuation:
-                warnings[f"the new item is sold at its {column}"].append(line)
-        else:
-            if file.may_be_valuation and "price" in given and item.price != stored[name].price:
-                given.remove("price")
-                warnings[f"existing items keep their prices; {choice}"].append(line)
-            if set_stock and line in split and "stock" in given:
-                given.remove("stock")
-                cause = "has several rows, so its stock is kept; put the total in one row"
-                if "price" in given:
-                    warnings[f"the item {cause}"].append(line)
-                else:
-                    causes[line] = f"{name} {cause}"
+        elif set_stock and line in split and "stock" in given:
+            given.remove("stock")
+            cause = "has several rows, so its stock is kept; put the total in one row"
+            if "price" in given:
+                warnings[f"the item {cause}"].append(line)
+            else:
+                causes[line] = f"{name} {cause}"
         if line not in causes:
             items[name] = item
             sources.append(source._replace(given=tuple(given)))

@@ -1,61 +1,17 @@
-"""Keeps an import from losing a ticket's room, own limit or sale window, in the cases that only the
-store's items can decide."""
+"""Keeps an import from losing a ticket's room or own limit, in the cases that only the store's
+items can decide."""
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from emporium.admin.importing.store_items import as_file_items, has_capacity
+from emporium.admin.importing.store_items import has_capacity
 from emporium.client.catalog import ReadItem
-from emporium.core.contracts.rules.attributes import ITEM_KINDS, NO_ITEM_ATTRIBUTES
+from emporium.core.contracts.rules.attributes import ITEM_KINDS
 from emporium.editions.item_files.columns.columns import key_of
-from emporium.editions.item_files.columns.lost_rules import (
-    RoomNames,
-    lost_room,
-    may_name_rooms,
-)
 from emporium.editions.item_files.columns.own_limits import OWN_LIMIT_KEYS
 from emporium.editions.item_files.columns.rule_columns import is_room_name
-from emporium.editions.item_files.drafts import CellError, ItemFile
-
-
-def lost_rules(
-    file: ItemFile, ids: Sequence[str], stored: Mapping[str, ReadItem]
-) -> dict[int, str]:
-    """The errors, by line, of the rows that may have a rule in an unused cell. `ids` has each
-    row's item id."""
-    names = {source.line: name for source, name in zip(file.sources, ids, strict=True)}
-    new = {line for line, name in names.items() if name not in stored}
-    errors = {line: error for line, error in file.invalid_if_new.items() if line in new}
-    if file.unread_uses:
-        errors |= _lost_rooms(file, names, stored)
-    return {line: str(error).removeprefix(f"{line}: ") for line, error in errors.items()}
-
-
-def _lost_rooms(
-    file: ItemFile, names: Mapping[int, str], stored: Mapping[str, ReadItem]
-) -> dict[int, CellError]:
-    ids = {name.casefold(): name for name in stored}
-    rooms = RoomNames(as_file_items(stored), file.items)
-    uses = {}
-    for source, item in zip(file.sources, file.items, strict=True):
-        before = None if "uses" in source.given else stored.get(names[source.line])
-        stated = dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)
-        uses[source.line] = (before.uses or {}) if before else stated
-    errors = {}
-    for cell in file.unread_uses:
-        if (name := names.get(cell.line)) is None:
-            continue
-        if key_of(cell.column) == "uses":
-            meant = ids.get(cell.text.casefold())
-            error = lost_room(cell, meant) if meant else rooms.lost_in_prose(cell)
-        elif name not in stored or may_name_rooms(cell.column):
-            error = rooms.lost(cell, name, uses[cell.line])
-        else:
-            continue
-        if error:
-            errors[cell.line] = error
-    return errors
+from emporium.editions.item_files.drafts import ItemFile
 
 
 def _lists_rooms(file: ItemFile) -> bool:

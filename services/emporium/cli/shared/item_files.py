@@ -39,13 +39,9 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--sheet",
         metavar="NAME",
-        help="read this sheet of a workbook (default: the first visible sheet with a header row)",
+        help="read this sheet of a workbook (default: the only visible sheet)",
     )
-    group.add_argument(
-        "--strict",
-        action="store_true",
-        help="load nothing if a column or sheet of the item file is not used (default: warn)",
-    )
+    group.add_argument("--strict", action="store_true", help="no effect; this is the default")
     group.add_argument(
         "--round-prices",
         action="store_true",
@@ -142,7 +138,6 @@ def read_item_file(
         skip_invalid=arguments.skip_invalid,
         apply_discounts=arguments.apply_discounts,
         ignored_columns=tuple(arguments.ignore_column),
-        strict=arguments.strict,
         sheet=arguments.sheet or "",
         round_prices=arguments.round_prices,
         price_decimals=decimals,

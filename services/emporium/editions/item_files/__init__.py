@@ -14,7 +14,7 @@ by the same rules.
 | `stock_columns`, `quantities` | the column and the value of a stock, delivery or capacity |
 | `column_names` | the kind of price that a column's name suggests |
 | `offers` | whether a row is for sale (`status`), and at what price (`prices`) |
-| `unused` | the message about the columns and sheets that nothing has read |
+| `unused`, `harmless` | the error about the columns and sheets that nothing has read |
 | `variants` | the products and variants of a plain table |
 | `currency` | warns if the currency's decimal places differ from the store's |
 | `invalid_rows` | the report of invalid rows |

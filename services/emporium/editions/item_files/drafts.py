@@ -46,12 +46,6 @@ class ItemFile:
     inactive: dict[str, int] = field(default_factory=dict)
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
-    may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices
-    unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
-    # Unused cells, such as those of a column `Uses` with prose, that may name a store's items.
-    unread_uses: list[FileCell] = field(default_factory=list)
-    # The errors, by line, of an import's rows that are invalid only if their item is new.
-    invalid_if_new: dict[int, CellError] = field(default_factory=dict)
     chosen: tuple[str, ...] = ()  # the fields whose column the user chose
 
     def summary(self) -> list[str]:

@@ -28,13 +28,12 @@ from emporium.core.ledger.item_export import RECORD_COLUMN
 from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.columns.columns import SALE_RULES, fields_in
-from emporium.editions.item_files.columns.lost_rules import RoomNames, UnusedCells
+from emporium.editions.item_files.columns.rooms import Rooms
 from emporium.editions.item_files.columns.rule_columns import (
     NO_VALUE,
     is_room_name,
-    rule_named,
 )
-from emporium.editions.item_files.columns.unused import Unused
+from emporium.editions.item_files.columns.unused import unused_columns, unused_sheets
 from emporium.editions.item_files.draft import Draft, FileCell
 from emporium.editions.item_files.drafts import CellError, ItemFile, ItemSource
 from emporium.editions.item_files.formats import (
@@ -70,17 +69,16 @@ _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 def read(path: str | Path, options: ReadOptions) -> ItemFile:
     """Read an item file. Raises FileError."""
-    first = workbook.read_table(path, options)
-    try:
-        return _read(first, str(path), options)
-    except FileError:
-        if not (first.has_header or options.sheet):
-            # The first sheet may be a cover sheet, so look for a header in the other visible
-            # sheets.
-            for sheet in islice(filter(first.others.get, first.others), _MAX_SHEETS - 1):
-                if (table := workbook.read_table(path, replace(options, sheet=sheet))).has_header:
-                    return _read(table, str(path), options)
-        raise
+    table = first = workbook.read_table(path, options)
+    if not (first.has_header or options.sheet):
+        # The first sheet may be a cover sheet, so look for a header in the other visible sheets.
+        covers = [first.sheet]
+        for sheet in islice(filter(first.others.get, first.others), _MAX_SHEETS - 1):
+            if (found := workbook.read_table(path, replace(options, sheet=sheet))).has_header:
+                table = found._replace(others=found.others | dict.fromkeys(covers, False))
+                break
+            covers.append(sheet)
+    return _read(table, str(path), options)
 
 
 def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
@@ -89,28 +87,29 @@ def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
 
 
 def _read(table: workbook.Table, name: str, options: ReadOptions) -> ItemFile:
-    unused = Unused(table.sheet, () if options.sheet else [*table.others])
+    others = [] if options.sheet else [*filter(table.others.get, table.others)]
+    doubts = [*filter(None, [table.problem]), *unused_sheets(table.sheet, others)]
     try:
-        report = _parse(table.text, name, options, unused)
+        report = _parse(table.text, name, options, doubts)
     except FileError as error:
-        lines = (str(error), in_a_line(table.warning), unused.message())
+        lines = (str(error), in_a_line(table.warning), *doubts)
         raise FileError("\n".join(filter(None, lines))) from None
-    if options.strict and unused.message():
-        raise FileError(f"{name}: {unused.message()}\nnothing was loaded, because of --strict")
-    report.warnings.update({each: [] for each in (table.warning, unused.message()) if each})
+    if doubts:
+        raise FileError("\n".join([f"{name}: nothing was loaded", *doubts]))
+    if table.warning:
+        report.warnings[table.warning] = []
     return report
 
 
-def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFile:
+def _parse(text: str, name: str, options: ReadOptions, doubts: list[str]) -> ItemFile:
+    """`doubts` receives the lines of the error about unused columns."""
     csv.field_size_limit(max(csv.field_size_limit(), MAX_CELL_CHARACTERS))
     report = ItemFile(name, chosen=tuple(options.columns))
     lines = text.removeprefix("\ufeff").split("\n")
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
-        drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
+        drafts = list(islice(_drafts(lines, options, report, doubts), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
-        if unused.cells:
-            _check_unused(unused.cells, drafts, items, options, report)
         if is_room_name(report.columns.get("uses", "")):
             _check_room_ids(drafts, items, options, report)
         report.items = _consistent(items, options, report)
@@ -140,7 +139,7 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
     total = f"{count:,} invalid row{'s' * (count > 1)}"
     if options.stock_use == "set" and (repeated := repeated_lines(report)):
         total += "; put each item's total in one row"
-        if "price" not in report.columns or report.may_be_valuation:
+        if "price" not in report.columns:
             # The first row of a repeated id is valid, but `--skip-invalid` would not load it, so do
             # not count it. Its stock is ignored, because it may be only part of the total. Without
             # a selling price, the row then has nothing to import.
@@ -152,7 +151,7 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
 
 
 def _drafts(
-    lines: list[str], options: ReadOptions, report: ItemFile, unused: Unused
+    lines: list[str], options: ReadOptions, report: ItemFile, doubts: list[str]
 ) -> Iterator[Draft]:
     """Detect the file's format, and return its unvalidated items.
 
@@ -176,11 +175,11 @@ def _drafts(
             except CellError:  # a title row, or the wrong separator
                 continue
             if "price" in fields and fields & {"id", "title"}:
-                return _table(_sheet(lines, start, separator, options, report), unused)
+                return _table(_sheet(lines, start, separator, options, report), doubts)
             if len(fields) > best[0]:
                 best = (len(fields), start, separator)
     if best[0]:
-        return _table(_sheet(lines, best[1], best[2], options, report), unused)
+        return _table(_sheet(lines, best[1], best[2], options, report), doubts)
     if not starts:
         return iter(())
     raise CellError(
@@ -199,14 +198,14 @@ def _sheet(
     return Sheet(rows_of(lines, start, separator), separator, options, report)
 
 
-def _table(sheet: Sheet, unused: Unused) -> Iterator[Draft]:
+def _table(sheet: Sheet, doubts: list[str]) -> Iterator[Draft]:
     kind = next((shop for shop in (shopify, woocommerce) if shop.recognizes(sheet)), plain_table)
     is_export = kind is not plain_table or {"held", RECORD_COLUMN} & sheet.keys.keys()
     if is_export and sheet.options.stock_use == "add":
         cause = "an export lists the whole stock; --add-stock needs a table of delivered quantities"
         raise FileError(f"{sheet.report.name}: {cause}")
     yield from kind.drafts(sheet)
-    unused.add_columns(sheet)
+    doubts += unused_columns(sheet)
 
 
 def _validated(
@@ -263,45 +262,18 @@ def _validated(
         report.warnings["several items have the same title"] = lines
 
 
-def _check_unused(
-    cells: UnusedCells,
-    drafts: list[Draft],
-    items: dict[int, InitialItem],
-    options: ReadOptions,
-    report: ItemFile,
-) -> None:
-    """Report the items that would sell without a rule in one of their unused cells. An import
-    decides later, when it knows the store's items."""
-    goods = {x.item for x in items.values() if x.price and x.stock and not x.attributes}
-    for draft in drafts:
-        if not (item := items.get(line := draft.item.line)):
-            continue
-        uses = dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)
-        # A bundle of goods would have its number in the column that has their stock.
-        limit = None if uses.keys() <= goods else cells.own_limit(draft, item)
-        if error := cells.sale_time(line, item) or limit:
-            # Other names are too uncertain to stop the update of an existing ticket.
-            is_certain = not options.is_import or rule_named(error.cell.column) in WINDOW
-            (report.invalid if is_certain else report.invalid_if_new)[line] = error
-    if options.is_import:
-        report.unread_uses += cells.rooms(items)
-        return
-    rooms = RoomNames((), items.values())
-    for cell in cells.rooms(items):
-        item = items[cell.line]
-        if error := rooms.lost(cell, item.item, dict((item.attributes or NO_ITEM_ATTRIBUTES).uses)):
-            report.invalid.setdefault(cell.line, error)
-
-
 def _check_room_ids(
     drafts: list[Draft], items: dict[int, InitialItem], options: ReadOptions, report: ItemFile
 ) -> None:
     """Drop and report the tickets that name their room by its title."""
-    rooms = RoomNames(options.stored_items(), items.values())
+    known = {each.item: each for each in (*items.values(), *options.stored_items())}
+    rooms = {known[name].title.casefold(): name for name in sorted(Rooms(known.values()).usable)}
     for cell in (cell for x in drafts for each, cell in x.attributes if each.name == "uses"):
         rules = items[cell.line].attributes if cell.line in items else None
-        if rules and (error := rooms.misnamed(cell, dict(rules.uses))):
-            report.invalid[cell.line] = error
+        room = rooms.get(cell.text.casefold())
+        if rules and room and not dict(rules.uses).keys() <= known.keys():
+            cause = f"{cell.text[:40]!r} is no id; enter the room's id, {room}"
+            report.invalid[cell.line] = CellError(cell, cause)
             del items[cell.line]
 
 

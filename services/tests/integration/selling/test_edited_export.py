@@ -232,7 +232,7 @@ def test_both_commands_write_an_editable_file(shop, tmp_path):
         items = reader.read(path, ReadOptions()).items
         assert [each.item for each in items] == [each.item for each in shop.client.items()]
     text = files[1].read_text()
-    assert shop.load(text.replace(",title,", ",,", 1).replace("\n0017,", "\n17,")) == {}
+    assert shop.load(text.replace(",title,", ",tags,", 1).replace("\n0017,", "\n17,")) == {}
     for old, new in ((gig, "gig41"), ("0017", "0917")):
         with pytest.raises(LocalError, match=new):
             shop.load(text.replace(f"\n{old},", f"\n{new},"))

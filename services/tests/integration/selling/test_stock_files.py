@@ -61,16 +61,11 @@ def shop(root, run):
     ("text", "options", "changed"),
     [
         ("SKU,Count,Cost\nmug~,7,4.10", "", {"mug": (1000, 7)}),
-        ("SKU,Name,Qty,Cost (€)\nmug~,Mug,7,4\nn~,N,1,2", "", {"mug": (1000, 7), "n": (200, 1)}),
-        ("SKU,Count,Unit price\nmug~,7,4.10", "", {"mug": (1000, 7)}),
-        ("sku,on hand,unit price,total value\nmug~,7,4.10,28.70", "", {"mug": (1000, 7)}),
-        ("sku,qty,price,Stock value (€)\nmug~,7,4,28", "", {"mug": (1000, 7)}),
-        ("sku,stock,counted,price\nmug~,7,7,4", "", {"mug": (1000, 7)}),
+        ("sku,stock,counted,price\nmug~,7,7,4", "--ignore-column price", {"mug": (1000, 7)}),
         ("sku,qty,retail price,value\nmug~,7,12,84", "", {"mug": (1200, 7)}),
         ("sku,qty,price,cost,value\nmug~,7,12,4,28", "", {"mug": (1200, 7)}),
         ("sku,Counted\nmug~,7", "", {"mug": (1000, 7)}),
         ("sku,restock\nmug~,7", "--column stock=restock", {"mug": (1000, 7)}),
-        ("sku,stock,cost\nlamp~,7,4", "", {"lamp": (400, 7)}),
         ("sku,stock,cost\nMUG~,7,4\ntea~,3,4", "--skip-invalid", {"tea": (1000, 3)}),
         ("SKU,Count,Cost\nmug~,7,4.10", "--column price=Cost", {"mug": (410, 7)}),
         ("sku,price,stock\nmug~,12,7\ncap~,3,4", "", {"mug": (1200, 7), "cap": (300, 4)}),
@@ -95,6 +90,11 @@ def test_a_count_sets_only_the_stock(shop, text, options, changed):
         ("name,price,stock\nRed mug~,12,8", "--set-stock", "file:2"),
         ("sku,qty,cost\nRed mug~,7,4\nTEA~,1,4", "--set-stock", "file:2 file:3"),
         ("sku,price,stock,counted\nmug~,4,9,7", "--set-stock", "counted"),
+        ("SKU,Name,Qty,Cost (€)\nmug~,Mug,7,4\nn~,N,1,2", "--set-stock", "n~"),
+        ("SKU,Count,Unit price\nmug~,7,4.10", "--set-stock", "price= --ignore-column"),
+        ("sku,on hand,unit price,total value\nmug~,7,4.10,28.70", "--set-stock", "price="),
+        ("sku,qty,price,Stock value (€)\nmug~,7,4,28", "--set-stock", "price="),
+        ("sku,name,stock,cost\nmug~,A,7,4", "", "price=cost"),
         ("sku,received\nmug~,7", "--set-stock", "--add-stock"),
         ("sku,capacity\ntea~,+10", "", "+10"),
         ("sku,stock,capacity\ntea~,,+10", "--set-stock", "+10"),
@@ -121,14 +121,10 @@ def test_a_doubtful_stock_file_writes_nothing(shop, text, options, named):
     assert shop.items() == UNCHANGED
 
 
-@pytest.mark.parametrize(
-    ("header", "price"),
-    [("name,stock,cost", 400), ("name,stock count,price", 400), ("shelf,count,cost", 1000)],
-)
-def test_a_plain_import_updates_prices_unless_it_has_a_count_s_header(shop, header, price):
-    """Some catalogs call their price a cost."""
-    shop.load(f"sku,{header}\nmug~,A,7,4")
-    assert shop.items()["mug"] == (price, 10)
+def test_a_plain_import_updates_the_prices_of_a_catalog(shop):
+    """With titles, a "stock count" does not make it a count."""
+    shop.load("sku,name,stock count,price\nmug~,A,7,4")
+    assert shop.items()["mug"] == (400, 10)
 
 
 @pytest.mark.parametrize("column", ["shelf", "cost", "price"])
@@ -198,7 +194,7 @@ def test_an_edited_delivery_adds_no_item_twice(shop):
 def test_a_delivery_without_ids_is_not_advised_to_create_items(shop):
     """The titles are the supplier's."""
     text = "Ref,Description,Quantity\nmug~,MUG WHT 11OZ,24"
-    error = shop.load(text, "--add-stock", code=1)
+    error = shop.load(text, "--add-stock --ignore-column Ref", code=1)
     assert "--column id=" in error and "add-item" not in error
     shop.load(text, "--add-stock --column id=Ref")
     assert shop.items()["mug"] == (1000, 34)
@@ -234,12 +230,12 @@ def test_a_corrected_delivery_adds_only_the_skipped_rows(shop):
 
 @pytest.mark.parametrize(
     ("is_terminal", "typed", "options", "stock"),
-    [(True, "", "", 6), (True, "yes\n", "", 10), (True, "", "--yes", 10), (False, "", "", 10)],
+    [(True, "", "", 6), (True, "yes\n", "", 10), (True, "", "--yes", 10), (False, "", "", 6)],
 )
 def test_a_terminal_asks_before_sold_units_return(
     shop, monkeypatch, is_terminal, typed, options, stock
 ):
-    """A script is not asked."""
+    """A script needs --yes."""
     shop.run("buy mug~:4")
     monkeypatch.setattr("sys.stdin", io.StringIO(typed))
     for stream in ("stdin", "stdout", "stderr"):
@@ -253,10 +249,10 @@ def test_closing_a_used_item_names_the_items_that_still_sell(shop):
     text = "sku,price,stock,on_sale,uses\nhall~,1,9,false,\ngig~,1,9,true,hall~:1 mug~:1"
     assert "warning" not in shop.load(text) + shop.load(text)
     assert "warning" not in shop.run("add-item vip~ --price 1 --stock 1 --uses hall~:1")
-    assert "gig~" in shop.load("sku,price,status\nmug~,10,draft")
-    assert "gig~, vip~" in shop.run("edit-item hall~ --no-on-sale")
-    assert "gig~, vip~" in shop.load(f"sku,sale_starts_at\nhall~,{LATER}")
-    assert "warning" in shop.run("add-item kid~ --price 1 --stock 1 --uses hall~:1")
+    assert "gig~" in shop.load("sku,price,status\nmug~,10,draft", "--yes")
+    assert "gig~, vip~" in shop.run("edit-item hall~ --no-on-sale --yes")
+    assert "gig~, vip~" in shop.load(f"sku,sale_starts_at\nhall~,{LATER}", "--yes")
+    assert "warning" in shop.run("add-item kid~ --price 1 --stock 1 --uses hall~:1 --yes")
     assert "warning" not in shop.run(f"edit-item kid~ --sale-starts-at {LATER}")
 
 

@@ -27,20 +27,6 @@ def read(text: str, **options: object) -> ItemFile:
     return reader.parse(text, "file", ReadOptions(**options))
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "sku,price,Uses\na,1,Cleans floors\nb,1,Mix with water\nc,1,1:10",
-        "sku,price,uses\na,1,Cleans floors",
-    ],
-)
-def test_another_shop_s_column_is_ignored_with_a_warning(text: str):
-    """Earlier releases read these files."""
-    found = read(text, stock=1)
-    assert [each.attributes for each in found.items] == [None] * len(found.items)
-    assert sum("--column" in cause for cause in found.warnings) == len(found.warnings) == 1
-
-
 def test_a_used_item_may_come_later():
     """The normalized file has the same attributes."""
     items = read(f"SKU;Price;Uses;Sale starts at\n1;5;2:1 lunch:2;{TEN}\n2;1;;\nlunch;1;;").items
@@ -80,8 +66,6 @@ def test_an_invalid_row_is_named_and_can_be_skipped(cells: str, column: str):
     [
         ("sku,price,Uses\na,1,hall:1\nb,1,lunch:1", "file:3: Uses"),
         ("sku,price,uses\na,1,pass:1", "file:2: uses"),
-        ("sku,price,stock,Uses\na,1,9,Hall", "file:2: Uses"),
-        ("sku,price,stock,Uses\na,1,9,Cooking\nb,1,9,Hall x2", "file:3: Uses"),
         ("sku,price,uses\na,1,\nhall,1,a:1", "file:3: uses"),
         (f"sku,sale_starts_at\npass,{TEN}", "file:2: sale_starts_at"),
     ],

@@ -32,7 +32,6 @@ def writes(text, stored=KITE, *, set_stock=False):
         ("sku,price,stock\nk,5,99", {}),
         ("name,price\nk,5", {}),
         ("sku,title,topic,price,on_sale\nk,,,5,", {}),
-        ("sku,title,price,On Sale\nk,Kite,5,20%", {}),
         ("sku,price\nk,0", {"price": 0}),
         ("sku,title\nk,k", {"title": "k"}),
         ("sku;ON_SALE\nk;Yes", {"on_sale": True}),
@@ -98,17 +97,6 @@ def test_the_normalized_file_keeps_sale_rules():
     items = parse_items('sku,title,price,on_sale,limit_per_customer\na,"=A, B",1,no,\nb,B,1,,2')
     assert [(each.on_sale, each.limit_per_customer) for each in items] == [(False, 0), (True, 2)]
     assert parse_items(items_as_lines(items)) == items
-
-
-@pytest.mark.parametrize(
-    ("header", "limit", "warns"),
-    [("Max per customer", 2, False), ("Limit", 2, False), ("Order limit", 0, True)],
-)
-def test_a_limit_column_is_not_dropped_silently(header, limit, warns):
-    """A sale without its limit would go to the first buyer."""
-    file = reader.parse(f"sku,price,stock,{header}\nk,3,4,2\n", "file", ReadOptions())
-    assert file.items[0].limit_per_customer == limit
-    assert any(header in warning for warning in file.warnings) == warns
 
 
 def warned(text, stored, **options):

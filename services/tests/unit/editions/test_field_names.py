@@ -50,7 +50,7 @@ def test_a_file_reads_a_label_as_its_field(field, label):
     room = dict.fromkeys(row, "") | {"id": "hall", "title": "Hall", "capacity": "9"}
     rows = "\n".join(",".join(each.values()) for each in (row, room))
     header = ",".join(label if name == field else name for name in row)
-    found = parsed(f"{header}\n{rows}", strict=True)
+    found = parsed(f"{header}\n{rows}")
     assert found.columns[field] == label
     assert found.items == parsed(f"{','.join(row)}\n{rows}").items
     assert checked_choices({label: "x"}) == {field: "x"}

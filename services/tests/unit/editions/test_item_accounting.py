@@ -15,7 +15,7 @@ from emporium.core.contracts.rules.extended import item_values
 from emporium.core.ledger.tables import ITEM_COLUMNS
 from emporium.editions.files import items_as_lines
 from emporium.editions.item_files.columns.columns import FIELDS
-from tests.unit.editions.test_item_decisions import error_of, parsed, values
+from tests.unit.editions.test_item_decisions import error_of, ignoring, parsed, values
 
 PACKAGE = Path(emporium.__file__).parent
 TIME, STAMP = "2040-03-01T10:00:00+01:00", 2214205200000
@@ -28,21 +28,18 @@ def rules(text, name, **options):
 
 
 def test_one_message_names_every_unused_column_that_has_values():
-    """A strict reading fails until each is mapped or ignored."""
+    """The file stops until each is mapped or ignored."""
     text = "sku,price,stock,Sold,Blank,,Size,Venue\na,1,9,4,,x,L,hall:1\nhall,1,9,0,,,,"
-    (message,) = parsed(text).warnings
-    assert all(each in message for each in ("Sold", "column 6", "Size", "--column uses=Venue"))
-    assert "Blank" not in message
-    assert message in error_of(text, strict=True, skip_invalid=True)
-    options = {"columns": {"uses": "Venue"}, "ignored_columns": ("sold", "column 6", "Size")}
-    assert not parsed(text, strict=True, **options).warnings
+    message = error_of(text, skip_invalid=True)
+    assert all(each in message for each in ("Sold", "column 6", "--column uses=Venue"))
+    assert "Blank" not in message and "Size" not in message
+    assert not ignoring(text, columns={"uses": "Venue"}).warnings
 
 
 @pytest.mark.parametrize(
     ("text", "named"),
     [
         ("ID;Nome;Preço\n1;Pipa;24,50", "title"),
-        ("sku,price,held\na,1,3", "held"),
         ("sku,price,Order limit\na,1,2", "--column limit_per_customer='Order limit'"),
         ("sku,price,sale price,Sale opens date\na,2,1,\nb,2,,2040-01-01", "Sale opens date"),
         ("sku,price,Compare at price,On sale\na,1,,no", "--column on_sale='On sale'"),
@@ -53,10 +50,10 @@ def test_one_message_names_every_unused_column_that_has_values():
         ("Type,Name,Regular price,Sold individually?\nsimple,a,1,1", "Sold individually?"),
     ],
 )
-def test_a_file_with_a_doubtful_column_loads_unless_strict(text, named):
-    """The column sets no rule."""
-    assert all(each.on_sale and not each.attributes for each in parsed(text).items)
-    assert named in error_of(text, strict=True)
+def test_a_file_with_a_doubtful_column_stops(text, named):
+    """If it is ignored, it sets no rule."""
+    assert all(each.on_sale and not each.attributes for each in ignoring(text).items)
+    assert named in error_of(text)
 
 
 @pytest.mark.parametrize(
@@ -67,11 +64,30 @@ def test_a_file_with_a_doubtful_column_loads_unless_strict(text, named):
         "name,title,topic,price,stock,held,id\n17,Kite,t,1,1,0,'0017",
         "Handle,Title,Variant Price,Vendor,Image Src\na,A,1,V,a.png",
         "Type,Name,Regular price,Tags,Sold individually?\nsimple,a,1,x,0",
+        "#,sku,price,Description,Image URL,Weight (kg),EAN,Brand,Cost,VAT %\n1,a,5,d,u,1,4,b,2,19",
+        (
+            "URL handle,Title,Option1 value,Price,Cost per item,Continue selling when out of stock,"
+            "Weight value (grams),Included / Canada,Price / Canada,"
+            "Care (product.metafields.custom.care)\na,A,S,5,2,CONTINUE,90,TRUE,5,Wash cold"
+        ),
+        (
+            "Type,Name,Regular price,In stock?,Backorders allowed?,Visibility in catalog,"
+            "Meta: _seo_title,Meta: _preorder\nsimple,a,1,1,notify,hidden,A,no"
+        ),
+        (
+            "Reference Handle,Token,Item Name,Variation Name,SKU,Description,Categories,"
+            "Reporting Category,Square Online Item Visibility,Item Type,Weight (lb),Pickup Enabled,"
+            "Price,Online Sale Price,Archived,Sellable,Stockable,Skip Detail Screen in POS,"
+            "Option Name 1,Option Value 1,Default Unit Cost,Default Vendor Name,Enabled Pier,"
+            "Current Quantity Pier,New Quantity Pier,Stock Alert Count Pier,Price Pier,"
+            "Modifier Set - Gift wrap,Tax - Sales (6%)\n#tee-s,T1,Tee,S,t,Soft,Wear,Wear,visible,"
+            "Physical good,0.4,Y,20.00,,N,Y,Y,N,Size,S,8.00,Acme,Y,4,,2,20.00,N,Y"
+        ),
     ],
 )
 def test_columns_that_a_rule_reads_or_that_an_export_always_has_are_accepted(text):
     """They need no option."""
-    assert not parsed(text, strict=True, stock=1).warnings
+    assert not parsed(text, stock=1).warnings
 
 
 @pytest.mark.parametrize("field", ITEM_ATTRIBUTES, ids=lambda each: each.name)
@@ -89,8 +105,8 @@ def test_every_displayed_name_is_read_back(field):
         ),
         f"Id,Stock,Price (€),{field.label},Title",
     ):
-        assert parsed(header + rows, strict=True).items == items
-    assert parsed(items_as_lines(items), strict=True).items == items
+        assert parsed(header + rows).items == items
+    assert parsed(items_as_lines(items)).items == items
     assert field.name in ITEM_COLUMNS
 
 
@@ -124,7 +140,7 @@ def test_a_time_under_the_field_s_name_is_the_sale_window():
     assert rules(text.format(TIME, ""), "sale_starts_at") == [STAMP, 0]
     assert rules(text.format(TIME, TIME), "sale_starts_at") == [STAMP, STAMP]
     assert rules(text.format("", TIME), "sale_starts_at") == [0, STAMP]
-    assert rules(text.format("", TIME), "sale_starts_at", apply_discounts=True) == [0, 0]
+    assert "sale_starts_at" in error_of(text.format("", TIME), apply_discounts=True)
     labelled = text.replace("sale_starts_at", "Sale starts")  # other shops' name for a discount
     assert "--column sale_starts_at=" in error_of(labelled.format(TIME, TIME))
 

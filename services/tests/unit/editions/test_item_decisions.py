@@ -1,5 +1,8 @@
 """The reader never decides silently what is sold, or at what price."""
 
+import re
+import shlex
+
 import pytest
 
 from emporium.core.ops.text_files import FileError
@@ -25,10 +28,15 @@ def error_of(text, **options):
     return str(caught.value)
 
 
+def ignoring(text, **options):
+    """The file stops, and loads with the `--ignore-column` options that the error prints."""
+    names = re.findall(r"--ignore-column ('.*?'|\S+)", error_of(text, **options))
+    return parsed(text, ignored_columns=tuple(shlex.split(" ".join(names))), **options)
+
+
 @pytest.mark.parametrize(
     ("header", "cells"),
     [
-        ("Price tax excluded;Unity;Unit price", "4.50;per kg;45.00"),
         ("Price tax excluded;Unit price", "4.50;0"),
         ("Price per kg;Price", "45;4.50"),
         ("Grundpreis;VK-Preis;Einkaufspreis", "45,00;4,50;2,00"),
@@ -36,12 +44,8 @@ def error_of(text, **options):
         ("Cost;Prix de vente", "2;4.50"),
         ("standard_price;list_price", "2;4.50"),
         ("supply_price;retail_price", "2;4.50"),
-        ("Cost;Price [Main store]", "2;4.50"),
-        ("Unit price;Total price", "4.50;9"),
         ("Price;Compare-at price;MSRP;Wholesale price", "4.50;6;7;2"),
         ("Price;Retail Price;Sale Price", "4.50;0.00;0.00"),
-        ("Start price;Current price", "4.50;4.50"),
-        ("Cost;Weight;Barcode", "4.50;0.25;4006381333931"),
         ("price", "4,50 TND"),
         ("price;special_price", "6;4.50"),
         ("price;sale_price", "4.50 USD;"),
@@ -54,9 +58,6 @@ def error_of(text, **options):
         ("Price;Discount amount;Discount percent", "6,00;1,50;"),
         ("Price;Discount", "6;25%"),
         ("Price;Discount %;Discounted price", "6;25;4.50"),
-        ("MRP;Discount %;Selling price", "6;25;4.50"),
-        ("Price;Sell by;Retail barcode", "4.50;2031;4006381333931"),
-        ("Cost;Seats;Duration", "4.50;50;90"),
         ("Price;Online Sale Price (EUR)", "6;4.50"),
         ("Price incl. VAT;Sale price incl. VAT", "6;4.50"),
         ("Precio;Precio de oferta", "6;4.50"),
@@ -70,12 +71,33 @@ def test_the_price_is_what_the_shop_charges(header, cells):
 @pytest.mark.parametrize(
     ("header", "cells"),
     [
-        ("Cost;Myyntihinta", "2;5"),
+        ("Price tax excluded;Unity;Unit price", "4.50;per kg;45.00"),
+        ("Unit price;Total price", "4.50;9"),
+        ("MRP;Discount %;Selling price", "6;25;4.50"),
+        ("Price;Sell by;Retail barcode", "4.50;2031;4006381333931"),
+    ],
+)
+def test_a_doubtful_amount_is_not_the_price(header, cells):
+    """The user confirms that it is not charged."""
+    assert [each.price for each in ignoring(f"Name;{header}\nTea;{cells}").items] == [450]
+
+
+@pytest.mark.parametrize("options", [{}, {"is_import": True}])
+@pytest.mark.parametrize("name", ["Cost", "cost (EUR)"])
+def test_a_cost_is_the_price_only_on_request(name, options):
+    """It is the only amount in the file."""
+    text = f"sku,title,topic,{name},stock\nmug,Mug,home,3.10,20"
+    assert "--column price=" in error_of(text, skip_invalid=True, **options)
+    assert values(text, "price", columns={"price": name}, **options) == [310]
+
+
+@pytest.mark.parametrize(
+    ("header", "cells"),
+    [
         ("Price tax excluded;Unit price", "4.50;45"),
         ("Price;Final price", "6;5"),
         ("Net price;Gross price", "5;6"),
         ("List price;Net price", "6;5"),
-        ("Price per kg;Myyntihinta", "45;4.50"),
         ("Price;Sale price", "2;5"),
     ],
 )
@@ -84,7 +106,16 @@ def test_several_plausible_prices_are_an_error_that_names_them(header, cells):
     text, names = f"Name;{header}\nTea;{cells}", header.split(";")
     assert all(name in error_of(text) for name in names)
     for name, cell in zip(names, cells.split(";"), strict=True):
-        assert values(text, "price", columns={"price": name}) == [float(cell) * 100]
+        options = {"ignored_columns": tuple({"Sale price"} & {*names} - {name})}
+        assert values(text, "price", columns={"price": name}, **options) == [float(cell) * 100]
+
+
+@pytest.mark.parametrize("other", ["Cost", "Price per kg"])
+def test_an_unknown_column_may_have_the_price(other):
+    """The other amounts are not charged."""
+    text = f"Name;{other};Myyntihinta\nTea;2;5"
+    assert "Myyntihinta" in error_of(text)
+    assert values(text, "price", columns={"price": "Myyntihinta"}) == [500]
 
 
 @pytest.mark.parametrize(
@@ -99,7 +130,7 @@ def test_the_user_decides_whether_a_dated_reduction_applies(rows):
     text = f"name,price,{rows}"
     assert error_of(text).startswith("f:3: ")
     assert values(text, "price", apply_discounts=True) == [1000, 600]
-    assert values(text, "price", columns={"price": "price"}) == [1000, 800]
+    assert [each.price for each in ignoring(text).items] == [1000, 800]
 
 
 def test_a_chosen_sale_price_falls_back_to_the_regular_price():
@@ -150,11 +181,8 @@ def test_an_inactive_row_is_not_sold(column, active, inactive):
     [
         ("sku,price,Product status,Variant status\na,1,active,active\nb,1,active,draft", ["a"]),
         ("sku,price,State\na,1,active\nb,1,draft", ["a"]),
-        ("sku,price,State\na,1,Oregon\nb,1,Texas", ["a", "b"]),
-        ("sku,price,Available for sale [A],Available for sale [B]\na,1,Y,N", ["a"]),
         ("sku,price,Published\na,1,1984", ["a"]),
         ("sku,price,Format\na,1,Online\nb,1,Offline", ["a", "b"]),
-        ("sku,price,Tour\na,1,Public\nb,1,Private", ["a", "b"]),
         ("sku,price,Type\na,1,Product\nb,1,Video", ["a", "b"]),
         ("sku,name,price,Parent\na,Kite,9,\nb,Reel,1,a", ["a", "b"]),
     ],
@@ -194,16 +222,20 @@ def test_an_import_can_consist_of_inactive_rows():
         ("Reduced price", "4"),
         ("Last sale price", "4"),
         ("Sale price excl. VAT", "4"),
-        ("Published", "1984"),
-        ("Cost", "2.50"),
-        ("Tax status", "none"),
+        ("Published", "2040-03-01"),
+        ("State", "Oregon"),
+        ("Availability", "recalled"),
+        ("Purchase cap", "2"),
+        ("Available from", "2040-03-01T10:00Z"),
+        ("Wholesale minimum", "12"),
+        ("Max (product.metafields.custom.max_per_customer)", "2"),
+        ("Meta: _price_usd", "4"),
     ],
 )
-def test_an_unclear_column_is_named_and_not_applied(column, cell):
-    """The item is sold at its price."""
-    found = parsed(f"name,price,stock,{column}\nTea,5,1,{cell}")
+def test_an_unclear_column_stops_the_file(column, cell):
+    """With the printed option, the item is sold at its price."""
+    found = ignoring(f"name,price,stock,{column}\nTea,5,1,{cell}")
     assert [item.price for item in found.items] == [500]
-    assert [column in warning for warning in found.warnings] == [True]
 
 
 @pytest.mark.parametrize(
@@ -211,6 +243,7 @@ def test_an_unclear_column_is_named_and_not_applied(column, cell):
     [
         "inventory\nA,1,InStock\nB,1,OutOfStock",
         "availability\nA,1,in_stock\nB,1,out of stock",
+        "In stock?\nA,1,1\nB,1,backorder",
         "qty,is_in_stock\nA,1,9,1\nB,1,9,0",
         "qty,Sold out\nA,1,9,0\nB,1,9,1",
     ],
@@ -335,12 +368,12 @@ def test_an_unclear_sale_price_applies_on_request():
 
 def test_fractions_up_to_one_are_not_percentages():
     """0.25 beside 1 could mean 25% beside 100%."""
-    assert values("name,price,discount rate\nA,10,0.25\nB,10,1", "price") == [1000, 1000]
+    assert "discount rate" in error_of("name,price,discount rate\nA,10,0.25\nB,10,1")
 
 
 def test_one_sold_unit_is_not_sold_out():
     """The column holds counts, even with a placeholder among them."""
-    found = parsed("name,price,stock,Sold\nA,5,9,1\nB,5,9,-\nC,5,9,12")
+    found = ignoring("name,price,stock,Sold\nA,5,9,1\nB,5,9,-\nC,5,9,12")
     assert [item.stock for item in found.items] == [9, 9, 9]
 
 

@@ -35,7 +35,7 @@ def parsed(text, **options):
         '"name","price","stock"\n"Kite","9,50","4"',
         '"Price list,,\n,,\nname,price,stock\n,,\nKite,9.50,4,\n,,',
         ",name,price,stock\n0,Kite,9.5000000000000018,4",
-        'name,"unit\nprice",stock,notes\nKite,9.50,4,"two\nlines"',
+        'name,"unit\nprice",stock,description\nKite,9.50,4,"two\nlines"',
         HEADER + "Kite,9.50,4\n" + HEADER + "Total,,4\n\nPrices include tax",
         HEADER + "Kite,9.50,4\nTotal,9.50,4",
         "Stock #,Description,Price,Stock ($),On hand\nKite,Kite,9.50,38,4",
@@ -231,9 +231,7 @@ def test_only_a_row_that_adds_up_is_a_totals_row():
 
 def test_ordinary_tables_that_resemble_something_else():
     """A type column is not WooCommerce's, and a margin note is not a shifted value."""
-    found = parsed(
-        "Type,Name,Regular price,Qty,,\nExternal,HDD,50,4,,reorder\nInternal,SSD,Free,3,,"
-    )
+    found = parsed("Type,Name,Regular price,Qty,,\nExternal,HDD,50,4,,-\nInternal,SSD,Free,3,,")
     assert [(item.price, item.stock) for item in found.items] == [(5000, 4), (0, 3)]
 
 

@@ -8,6 +8,7 @@ from emporium.core.ops.text_files import FileError
 from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
+from tests.unit.editions.test_item_decisions import error_of, ignoring
 
 LATER = "2040-01-01T10:00:00Z"
 
@@ -26,9 +27,6 @@ def read(text, **options):
         ("Capacity\na,1,500 ml", {"stock": 3}, [(3, None)]),
         ("Units,Capacity\na,1,,80\nb,1,5,\nc,1,9,9", {}, [(80, 80), (5, None), (9, 9)]),
         ("stock,capacity\na,1,,80\nb,1,5,\nTotal,,5,80", {}, [(80, 80), (5, None)]),
-        ("stock,capacity\na,1,5,64\nb,1,,128", {}, [(5, None), (0, None)]),
-        ("stock,Capacity\na,1,5,\nb,1,,500 ml", {}, [(5, None), (0, None)]),
-        ("stock,Capacity\na,1,5,\nb,1,0,0", {}, [(5, None), (0, None)]),
         ("stock,Capacity\na,1,5,64", {"columns": {"capacity": "Capacity"}}, [(64, 64)]),
     ],
 )
@@ -37,6 +35,15 @@ def test_a_capacity_is_told_from_a_stock_and_from_a_volume(text, options, quanti
     items = read(f"sku,price,{text}", **options).items
     assert [(each.stock, item_values(each)["capacity"]) for each in items] == quantities
     assert parse_items(items_as_lines(items)) == items
+
+
+@pytest.mark.parametrize("rows", ["5,64\nb,1,,128", "5,\nb,1,,500 ml", "5,\nb,1,0,0"])
+def test_a_capacity_that_may_be_a_size_stops_the_file(rows):
+    """The stock is another number."""
+    assert [each.stock for each in ignoring(f"sku,price,stock,Capacity\na,1,{rows}").items] == [
+        5,
+        0,
+    ]
 
 
 def test_variants_do_not_each_get_the_capacity_of_their_parent():
@@ -64,15 +71,16 @@ def test_the_window_of_a_used_item_names_the_items_that_ignore_it(hall, ticket, 
 
 @pytest.mark.parametrize("title", ["Title", "Name"])
 @pytest.mark.parametrize(("rule", "value"), [("sale_starts_at", LATER), ("limit_per_customer", 2)])
-def test_a_rule_of_only_the_first_variant_has_a_warning(title, rule, value):
+def test_a_rule_of_only_the_first_variant_stops_the_file(title, rule, value):
     """It may be meant for the whole product."""
     header = f"Handle,{title},Option1 Value,SKU,Price,Qty,{rule}"
-    found = read(f"{header}\nf,Fair,Fri,a,1,1,{value}\nf,,Sat,b,1,1,\nf,,Sun,c,1,1,{value}")
-    assert [lines for cause, lines in found.warnings.items() if rule in cause] == [[3]]
+    text = f"{header}\nf,Fair,Fri,a,1,1,{value}\nf,,Sat,b,1,1,"
+    assert error_of(text).startswith(f"f:3: {rule}: ")
+    assert [item_values(each)[rule] > 0 for each in read(f"{text}none").items] == [True, False]
 
 
 @pytest.mark.parametrize(
-    ("name", "warns"),
+    ("name", "stops"),
     [
         ("price_paise", True),
         ("Price x100", True),
@@ -84,10 +92,10 @@ def test_a_rule_of_only_the_first_variant_has_a_warning(title, rule, value):
         ("Retail EUR", False),
     ],
 )
-def test_an_unknown_word_in_the_price_s_name_has_a_warning(name, warns):
+def test_an_unknown_word_in_the_price_s_name_stops_the_file(name, stops):
     """Choosing the column confirms it."""
     text = f"sku,{name},stock\na,4500,1"
-    assert len(read(text).warnings) == warns
+    assert "--column price=" in error_of(text) if stops else read(text).items
     assert not read(text, columns={"price": name}).warnings
 
 
@@ -110,7 +118,7 @@ def test_an_oversold_row_does_not_rule_out_the_stock_column(options):
 def test_a_count_of_zero_or_one_is_no_status(name, units):
     """The column means the same whatever its numbers are."""
     text = f"SKU,Stock,{name}\nmug,4,{units}\ncap,3,0"
-    found = read(text, is_import=True, stock_use="set")
+    found = ignoring(text, is_import=True, stock_use="set")
     assert [(each.stock, each.on_sale) for each in found.items] == [(4, True), (3, True)]
 
 
@@ -127,7 +135,7 @@ def test_a_delivery_note_is_no_price_list(use, header):
 
 def test_a_catalog_may_list_its_last_delivery():
     """It has a stock and a price of its own."""
-    assert read("sku,price,Stock,Received\na,1,5,9", is_import=True).items[0].stock == 5
+    assert ignoring("sku,price,Stock,Received\na,1,5,9", is_import=True).items[0].stock == 5
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from emporium.core.ops.text_files import FileError
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
 from tests.unit.editions.test_item_accounting import TIME, rules
-from tests.unit.editions.test_item_decisions import error_of, parsed, values
+from tests.unit.editions.test_item_decisions import error_of, ignoring, parsed, values
 from tests.unit.editions.test_workbooks import ods
 
 IMPORT = {"is_import": True}
@@ -38,10 +38,9 @@ def test_a_bare_id_in_uses_takes_one_unit(header, cell, uses):
     "cell", ["Cooking", "DIY", "cleans floors", "Dilute 1:10", "30", "3 months"]
 )
 def test_prose_under_uses_is_no_rule(cell):
-    """An import gets the cell, because only the store knows whether it names an item."""
-    found = parsed(f"id,price,stock,Uses\na,1,1,{cell}", **IMPORT)
+    """The user decides."""
+    found = ignoring(f"id,price,stock,Uses\na,1,1,{cell}", **IMPORT)
     assert found.items[0].attributes is None
-    assert [(each.line, each.text) for each in found.unread_uses] == [(2, cell)]
 
 
 @pytest.mark.parametrize(
@@ -159,9 +158,8 @@ def test_an_empty_cell_among_only_yes_is_an_error(header):
         "id,price,on_sale\na,1,true\nb,1,",
         "Handle,Title,Variant Price,Published\na,A,1,TRUE\nb,B,1,",
         "Handle,Title,Variant Price,Status\na,A,1,active\nb,B,1,unlisted",
-        "id,price,Availability\na,1,in stock\nb,1,preorder",
     ],
 )
-def test_a_format_s_own_defaults_and_delivery_times_close_nothing(text):
+def test_a_format_s_own_defaults_close_nothing(text):
     """These cells are no rules."""
     assert values(text, "on_sale") == [True, True]

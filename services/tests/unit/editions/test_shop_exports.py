@@ -78,8 +78,11 @@ def test_the_user_decides_whether_a_scheduled_sale_applies():
     text = WOOCOMMERCE.format(ends="2030-01-31 23:59:59")
     with pytest.raises(FileError, match="f:2: Sale price"):
         reader.parse(text, "f", ReadOptions())
-    for column, first in (("Sale price", 850), ("Regular price", 1000)):
-        found = reader.parse(text, "f", ReadOptions(columns={"price": column}))
+    for options, first in (
+        ({"apply_discounts": True}, 850),
+        ({"ignored_columns": ("Sale price",)}, 1000),
+    ):
+        found = reader.parse(text, "f", ReadOptions(**options))
         assert [item.price for item in found.items] == [first, 1000, 100]
 
 

@@ -184,15 +184,14 @@ def test_ods_cells_are_read_as_shown(path):
     assert "D1" in warning
 
 
-def test_the_first_visible_sheet_with_a_header_is_read_and_the_others_are_named(path):
-    """An empty sheet is not named, and a choice accepts that the others are not used."""
+def test_a_second_visible_sheet_stops_the_file_unless_one_is_chosen(path):
+    """Hidden sheets, empty sheets and a cover do not count."""
     old, new = ([HEADER, (name, "Kite", 1, 1)] for name in ("old", "new"))
     found = reader.read(xlsx(path, old, [], [["Price list"]], new, hidden=[0]), ReadOptions())
     assert found.items[0].item == "new"
-    (message,) = found.warnings
-    assert "Tab0" in message and "Tab2" in message and "Tab1" not in message
-    assert reader.read(path, ReadOptions(sheet="tab0", strict=True)).items[0].item == "old"
-    for options in (ReadOptions(strict=True), ReadOptions(sheet="Tab9")):
+    xlsx(path, old, [], new)
+    assert reader.read(path, ReadOptions(sheet="tab0")).items[0].item == "old"
+    for options in (ReadOptions(), ReadOptions(sheet="Tab9")):
         with pytest.raises(FileError, match="Tab2"):
             reader.read(path, options)
 
@@ -204,15 +203,16 @@ def test_an_invalid_table_is_not_replaced_by_the_next_sheet(path):
 
 
 def test_merged_cells_apply_to_every_row_that_they_cover(path):
-    """They add no item to an empty row. A merged stock may be meant as shared."""
+    """They add no item to an empty row. A merged stock stops the file, because it is shared."""
     header, last = ("", "sku", "price", "stock", "limit_per_customer"), ("", "c", 1, 7)
     span = 'table:number-rows-spanned="3" office:value-type="float" office:value="4"', 4
     rows = [(), header, ("", "a", 1, 4, 4), ("", "b", 1), (), last]
     spans = [(None,), header, (None, "a", 1, span, span), (None, "b", 1, None, None), (None,), last]
     for file in (xlsx(path, rows, merged=("D3:D5", "E3:E5")), ods(path.with_name("b"), spans)):
-        found = reader.read(file, ReadOptions())
-        assert [(x.stock, x.limit_per_customer) for x in found.items] == [(4, 4), (4, 4), (7, 0)]
-        assert "D3:D5" in "".join(found.warnings)
+        with pytest.raises(FileError, match="D3:D5"):
+            reader.read(file, ReadOptions())
+        for options in ReadOptions(stock=1), ReadOptions(ignored_columns=("Stock",)):
+            assert [x.limit_per_customer for x in reader.read(file, options).items] == [4, 4, 0]
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,8 @@ _NEUTRAL: Final = "price prix precio product item variant unit online web in de"
 _PLAIN_WORDS: Final = re.compile(
     r"prices?|(einzel|verkaufs|stück|laden|brutto|netto|end)?preis|(verkoop)?prijs|pris|prezzo|preço"
     r"|cena|hinta|pvp|vk|retail|sell(ing)?|sales?|regular|standard|base|default|normal|list|final"
-    r"|current|new|our|store|shop|ticket|special|discount(ed)?|cost|each|per|piece|at|for|with"
+    r"|current|new|our|store|shop|ticket|special|offer|promo|discount(ed)?|cost"
+    r"|each|per|piece|at|for|with"
     r"|(in|ex)[ck]?(l|lud\w+)?|tax|vat|gst|mw|st|mwst|iva|ttc|ht|net|netto|gross|brutto|vente|venta"
     r"|unitaire|unitario|dollars?|euros|amount"
 )

@@ -7,8 +7,8 @@ from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, is_room
 
 
 class Rooms:
-    """Three sets of ids. `usable` is what `uses` may mean, including goods. The `shared` items
-    exist only to be used. `seated` has the rooms that are used or have no price."""
+    """Two sets of ids. `usable` is what `uses` may mean, including goods. The `shared` items
+    exist only to be used."""
 
     def __init__(self, items: Collection[InitialItem]) -> None:
         rules = {each.item: each.attributes or NO_ITEM_ATTRIBUTES for each in items}
@@ -17,5 +17,4 @@ class Rooms:
         rooms = {name for name, each in rules.items() if is_room(each.capacity, each.uses)}
         free = [each for each in items if not each.price]
         self.shared = {each.item for each in free if not each.on_sale} - tickets | used & rooms
-        self.seated = rooms & {*used, *(each.item for each in free)}
         self.usable = self.shared | rooms | used & rules.keys()

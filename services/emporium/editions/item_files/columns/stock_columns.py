@@ -18,7 +18,7 @@ from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values.amounts import readings
 
 _UNITS: Final = "(qty|quantity|units|stock|count)"
-_COUNTED: Final = re.compile(
+COUNTED: Final = re.compile(
     rf"({_UNITS} )?(count|counted|recount|stock ?take|actual|physical|gezählt)( {_UNITS})?"
     rf"|new {_UNITS}|on hand new"
 )
@@ -26,7 +26,7 @@ _DELIVERED: Final = re.compile(
     rf"({_UNITS} )?(received|delivered|shipped|added|restock|geliefert|liefermenge)( {_UNITS})?"
 )
 _MAY_BE_DELIVERED: Final = re.compile(rf"{_DELIVERED.pattern}|delivery|incoming")
-_VALUE: Final = re.compile(
+LINE_TOTAL: Final = re.compile(
     r"((total|stock|inventory|line|extended) )*(value|valuation|total)( [a-z]{3})?"
     r"|(total|extended) (price|cost)|(gesamt|lager)?wert"
 )
@@ -64,34 +64,33 @@ class StockColumns:
         is_count = options.stock_use == "set" and options.stock is None
         keys = " ".join(synonyms["stock"]).split()
         if is_count and not self._named(lambda name: key_of(name) in keys):
-            self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
+            self._choose(self._quantities(LOCAL_STOCK, COUNTED))
         if options.is_import:
             self._reject_delivery()
         found = self._with_capacity(synonyms)
         if is_count and "stock" in found:
-            self._choose(sorted({found["stock"], *self._quantities(_COUNTED)}))
+            self._choose(sorted({found["stock"], *self._quantities(COUNTED)}))
         return found
 
     def may_be_valuation(self, found: dict[str, int]) -> bool:
         """Whether the table may be an inventory valuation, whose prices are not what customers pay.
-        A table with `title` and `topic` columns never is: that is the bookstore's format, which
-        calls the selling price `cost`."""
+        A table with `title` and `topic` columns never is, because the store's exports have them."""
         keys = [*map(key_of, self._header)]
         if not {"price", "stock"} <= found.keys() or {"title", "topic"} <= {*keys}:
             return False
         is_set = self._options.stock_use == "set"
-        for at in [found["stock"], *self._quantities(_COUNTED) * is_set]:
+        for at in [found["stock"], *self._quantities(COUNTED) * is_set]:
             is_catalog = "title" in found and keys[at] in {"count", "stockcount"}
-            if _COUNTED.fullmatch(words_of(self._header[at])) and not is_catalog:
+            if COUNTED.fullmatch(words_of(self._header[at])) and not is_catalog:
                 return True
         role = price_role(self._header[found["price"]])
         if is_set and (role == "unit" or keys[found["price"]] == "price"):
-            totals = {*self._quantities(_VALUE)}
+            totals = {*self._quantities(LINE_TOTAL)}
             costs = {*self._named(lambda name: price_role(name) == "cost")} - totals
             # Line totals suggest a valuation, unless the costs have a column of their own. In that
             # case, the price column holds selling prices.
             return bool(totals) and not costs
-        return is_set and role == "cost"
+        return False
 
     def _positions(self, synonyms: Synonyms, hidden: Sequence[int] = ()) -> dict[str, int]:
         header = ["" if at in hidden else name for at, name in enumerate(self._header)]
@@ -163,7 +162,7 @@ class StockColumns:
         complete, so any numeric column qualifies unless its name suggests a total, an id or the
         like."""
         words = words_of(self._header[column])
-        if _VALUE.fullmatch(words) or _LABEL.fullmatch(words):
+        if LINE_TOTAL.fullmatch(words) or _LABEL.fullmatch(words):
             return False
         return bool(_MAY_BE_DELIVERED.fullmatch(words)) or self._has_numbers(column)
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from emporium.core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES
 from emporium.core.ledger.tables import from_spreadsheet
 from emporium.core.ops.text_files import BLANKS
-from emporium.editions.item_files.columns.column_names import is_nonzero, unknown_words
+from emporium.editions.item_files.columns.column_names import is_nonzero, price_role, unknown_words
 from emporium.editions.item_files.columns.columns import (
     SYNONYMS,
     Synonyms,
@@ -137,17 +137,17 @@ class Sheet:
             self.used.add(self._merged[0])
             self.report.columns["own limit"] = self.header[self._merged[0]]
         self._check_currency_column()
-        if (held := self.keys.get("held")) is not None and (
-            self.options.is_import or not any(map(is_nonzero, self.distinct(held)))
-        ):
+        if (held := self.keys.get("held")) is not None:
             self.used.add(held)
+            if not self.options.is_import and any(map(is_nonzero, self.distinct(held))):
+                self.report.warnings["the held units count as sold"] = []
         if "price" in self.fields and "price" not in self.options.columns:
             stated = {
                 field: at for field, at in self.fields.items() if field in self.report.columns
             }
-            self.report.may_be_valuation = columns.may_be_valuation(stated)
-            if doubt := self._doubt_about_price():
-                self.report.warnings[doubt] = []
+            self._check_price(
+                may_be_cost=self.options.is_import and columns.may_be_valuation(stated)
+            )
 
     def _merge_own_limits(self, header: list[str], own: int) -> int:
         """Give the own limits to the capacity column, and return its index. If there is none, their
@@ -168,21 +168,25 @@ class Sheet:
             cause = f"the row has another number under {capacity.column!r}; empty one cell"
             raise CellError(limit, cause)
 
-    def _doubt_about_price(self) -> str:
+    def _check_price(self, *, may_be_cost: bool) -> None:
+        """Reject a price column that may not be what customers pay for one item."""
         name = self.report.columns["price"]
-        if key_of(name) == "cost":
-            if self.options.is_import and self.report.may_be_valuation:
-                # The import prints its own warning, because only new items get this price, and only
-                # the import knows which items are new.
-                return ""
-            return "the items are sold at their cost, the only price"
-        if words := unknown_words(name):
-            return (
-                f"{' '.join(words)!r} in the column {name!r} is not understood, so 4500 is read as"
-                " 4,500 in the main unit of the currency, for one item; convert the prices, or"
-                f" confirm them with --column price={shlex.quote(name)}"
+        is_cost = price_role(name) == "cost"
+        confirm = f"--column price={shlex.quote(name)}"
+        if is_cost and self.options.stock_use:  # a count lists what the goods have cost
+            self.used.remove(self.fields.pop("price"))
+            del self.report.columns["price"]
+        elif is_cost or may_be_cost:
+            other = f"--ignore-column {shlex.quote(name)}"
+            other = other if self.options.is_import else "add a column `price`"
+            cause = f"this may be your own cost; if customers pay it, pass {confirm}, else {other}"
+            raise CellError(FileCell("", self._line, name), cause)
+        elif words := unknown_words(name):
+            cause = (
+                f"{' '.join(words)!r} is not understood; if these are the prices of one item in the"
+                f" main unit of the currency, pass {confirm}"
             )
-        return ""
+            raise CellError(FileCell("", self._line, name), cause)
 
     def unused(self) -> list[int]:
         """The named columns that nothing has read so far."""

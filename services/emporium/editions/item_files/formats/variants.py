@@ -11,6 +11,7 @@ from collections import defaultdict
 from typing import Final
 
 from emporium.editions.item_files.columns.column_names import words_of
+from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 
 _NUMBER: Final = r"( (\d+|one|two|three))?"
@@ -142,7 +143,9 @@ class Variants:
         kind = "" if self._kind is None else self._kind_of(row)
         if kind in _NO_ITEM_KINDS and (kind == "rule" or not self._sheet.field(row, "price").text):
             if kind == "rule":
-                self._sheet.report.warnings["a rule could change a price"].append(row.line)
+                cause = "a rule could change a price; apply it to the prices, and delete the row"
+                error = CellError(self._sheet.cell(row, self._kind), cause)
+                self._sheet.report.invalid[row.line] = error
             return f"{self._sheet.cell(row, self._kind).text.lower()} row"
         if self.product(row) is row or self._has_options(row):
             return ""

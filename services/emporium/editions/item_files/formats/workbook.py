@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from decimal import Decimal
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -40,6 +40,7 @@ class Table(NamedTuple):
     # Whether the sheet has a header row. It is also True for the bookstore's format of `init,...`
     # lines, which needs no header.
     has_header: bool = False
+    problem: str = ""  # why the sheet must not be loaded
 
 
 def read_table(path: str | Path, options: ReadOptions) -> Table:
@@ -56,10 +57,11 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
         return Table(text, "", {})
     rows = map(json.loads, output.splitlines())
     name, others, first_column, merged = next(rows)
-    lines = _Lines(first_column, options.columns)
+    lines = _Lines(first_column, options)
     text = "".join(lines.line(number, row) for number, row in enumerate(rows, 1))
     has_header = len(lines.fields) > 1 or '"init"\t' in text
-    return Table(text, "; ".join(lines.warnings(merged)), others, name, has_header)
+    problem = "" if options.stock is not None else lines.shared_stock(merged)
+    return Table(text, "; ".join(lines.warnings()), others, name, has_header, problem)
 
 
 def _sheet_of(path: Path, sheet: str) -> bytes:
@@ -97,8 +99,9 @@ class _Lines:
     """Formats a sheet's rows as tab-separated lines, and collects the cells that need a warning.
     The rows must be passed from top to bottom."""
 
-    def __init__(self, first_column: int, chosen: Mapping[str, str]) -> None:
-        self._first_column, self._chosen = first_column, chosen
+    def __init__(self, first_column: int, options: ReadOptions) -> None:
+        self._first_column, self._chosen = first_column, options.columns
+        self._ignored = [name.casefold().split() for name in options.ignored_columns]
         # The item fields that each column may hold. Empty until a header row has been seen.
         self.fields: dict[int, set[str]] = {}
         self._header_attempts = _MAX_HEADER_ROW
@@ -124,23 +127,26 @@ class _Lines:
         return "\t".join(cells) + "\n"
 
     def _fields_of(self, name: str) -> set[str]:
+        if name.casefold().split() in self._ignored:
+            return set()
         if fields := fields_in([name], self._chosen):
             return fields
         if is_money(name):
             return {"price"}
         return {"stock"} if LOCAL_STOCK.fullmatch(words_of(name)) else set()
 
-    def warnings(self, merged: list[script.Merged]) -> Iterator[str]:
-        if shared := [
+    def shared_stock(self, merged: list[script.Merged]) -> str:
+        shared = [
             f"{_column_name(at)}{top + 1}:{_column_name(at)}{bottom + 1}"
             for top, bottom, at in merged
             if top >= self._header_row
             and {"stock", "capacity"}.intersection(self.fields.get(at - self._first_column, ()))
-        ]:
-            yield (
-                f"each row gets the whole stock of the merged cells {_some(shared)} (to share a"
-                " stock, add a column `uses`)"
-            )
+        ]
+        advice = "give each row its own number, or share a room through a column `uses`"
+        cause = f"each row would get the whole stock of the merged cells {_some(shared)}; {advice}"
+        return cause if shared else ""
+
+    def warnings(self) -> Iterator[str]:
         if self._errors:
             yield f"formulas without a result are read as text: {_some(self._errors)}"
         if self._ambiguous:

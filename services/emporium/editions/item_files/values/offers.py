@@ -10,6 +10,7 @@ from typing import Final
 from emporium.core.contracts.rules.still_selling import WINDOW
 from emporium.editions.item_files.columns.column_names import is_nonzero, is_reduction
 from emporium.editions.item_files.columns.columns import may_mean_discounted
+from emporium.editions.item_files.columns.rule_columns import NO_VALUE
 from emporium.editions.item_files.columns.stock_columns import is_ours
 from emporium.editions.item_files.draft import Draft, FileCell
 from emporium.editions.item_files.drafts import CellError
@@ -20,7 +21,6 @@ from emporium.editions.item_files.values.quantities import with_one_quantity
 from emporium.editions.item_files.values.status import (
     SOLD_OUT,
     UNKNOWN,
-    UNKNOWN_STOCK,
     Status,
     meaning_of_empty,
     word_of,
@@ -89,13 +89,8 @@ class Offers:
             distinctive = [names[0], *(name for name in names[1:] if not name.isdigit())]
             report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
             return True
-        unknown = find(UNKNOWN)
-        # An unknown status is only a warning if the import sets or adds stock (`stock_use`) and has
-        # no price column, because such a file is taken for a stock count or a delivery.
-        if unknown and ("price" in self._sheet.fields or not self._sheet.options.stock_use):
-            raise _unclear(unknown._replace(line=row.line))
-        if cell := unknown or find(UNKNOWN_STOCK):
-            report.warnings[f"{cell.column} has an unknown value"].append(row.line)
+        if cell := find(UNKNOWN):
+            raise _unclear(cell._replace(line=row.line))
         return False
 
     def completed(
@@ -129,16 +124,17 @@ class Offers:
         return draft if self._has_both else with_one_quantity(draft, sheet.options)
 
     def check_rules(self, row: SheetRow, first: SheetRow) -> None:
-        """Warn if a variant lacks a limit, `uses` or sale window that the product's `first` row
-        has. The author may have meant the value for all variants, but it is not inherited."""
+        """Raise CellError if a variant lacks a limit, `uses` or sale window that the product's
+        `first` row has. The author may have meant the value for all variants."""
         sheet = self._sheet
         for field in _PRODUCT_RULES if row is not first else ():
             rule = sheet.field(first, field)
-            if rule.text not in {"", "0"} and not sheet.field(row, field).text:
-                sheet.report.warnings[
-                    f"the variant sells without the {rule.column} of its product's first row;"
-                    " repeat the value in each row to which it applies"
-                ].append(row.line)
+            if (
+                rule.text.lower() not in {*NO_VALUE, "0"}
+                and not (own := sheet.field(row, field)).text
+            ):
+                cause = f"the product's first row has {rule.text[:40]!r}; repeat it, or enter none"
+                raise CellError(own, cause)
 
     def with_rules_of(self, parent: SheetRow, draft: Draft) -> Draft:
         """Fill the draft's empty attribute cells, such as its limit per customer, from its parent

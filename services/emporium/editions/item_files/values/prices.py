@@ -132,7 +132,7 @@ class Prices:
             if is_nonzero((surcharge := self._first((row,), self._surcharges)).text):
                 adjustments.append(("surcharge", surcharge))
         if sale := self._sale(rows):
-            self._check_dates(rows, sale, price)
+            self._check_dates(rows, sale)
             if readings(price.text) and not self._sale_is_price:
                 adjustments.append(("regular", price))
             price = sale
@@ -140,7 +140,7 @@ class Prices:
             for index, named in self._discounts.items():
                 discount = self._first((row, parent), [index])
                 if _NONZERO_DIGIT.search(discount.text):
-                    self._check_dates((row, parent), discount, price)
+                    self._check_dates((row, parent), discount)
                     mode = self._first((row, parent), self._modes).text
                     unit = _unit_of(discount.text) or _unit_of(mode) or named
                     adjustments.append((unit, discount))
@@ -189,7 +189,7 @@ class Prices:
             return False
         return self._zero_is_free or is_nonzero(text) or not readings(text)
 
-    def _check_dates(self, rows: tuple[SheetRow, ...], cell: FileCell, regular: FileCell) -> None:
+    def _check_dates(self, rows: tuple[SheetRow, ...], cell: FileCell) -> None:
         """Reject a discount that applies only on certain dates, unless the user's options decide
         which price to use."""
         is_decided = self._is_chosen or self._sheet.options.apply_discounts
@@ -197,7 +197,7 @@ class Prices:
             raise CellError(
                 cell,
                 f"the price is ambiguous: {cell.text[:40]!r} applies only on certain dates; choose"
-                f' --apply-discounts or --column price="{regular.column}"',
+                f" --apply-discounts or --ignore-column {shlex.quote(cell.column)}",
             )
 
 

@@ -2,11 +2,10 @@
 
 import re
 from collections import Counter
-from difflib import get_close_matches
 from functools import lru_cache
 from typing import Final
 
-from emporium.editions.item_files.columns.column_names import SAMPLE, words_of
+from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.values.amounts import readings
@@ -34,7 +33,7 @@ INACTIVE: Final = frozenset(
 )
 IN_STOCK: Final = frozenset("instock lowstock limitedavailability unlimited ok low reorder".split())
 SOLD_OUT: Final = frozenset(
-    "outofstock soldout sold oos nostock ausverkauft épuisé agotado".split()
+    "outofstock soldout sold oos nostock backorder onbackorder ausverkauft épuisé agotado".split()
 )
 
 _FILLER: Final = re.compile(r"\b(product|item|variant|listing|post|is|the)\b| ")
@@ -54,17 +53,8 @@ _KINDS: Final = {
 # Under these names, a number is a count of units. A hint such as "(1/0)" makes it a status.
 _MAY_COUNT: Final = re.compile(r"(?i)(available|sold)( ?[(\[]\D*)?|in stock ?[(\[]\D*")
 _MAY_DESCRIBE: Final = frozenset({"published", "listed", "state"})  # a date or a region
-# These names may also head a product's condition, such as "New" and "Refurbished".
-_MAY_BE_CONDITION: Final = re.compile("(lifecycle)?status|statut|estado|lifecycle")
-# States of sale that have no single meaning for an import. Magento writes 2 for "disabled".
-_OTHER_STATES: Final = frozenset(
-    "closed onhold comingsoon notonsale offsale scheduled postponed withdrawn blocked recalled"
-    " donotsell 2 -1".split()
-)
-_NEAR_MISS: Final = 0.85  # accepts "discontinud", but not "returned" for "retired"
 _MAX_LENGTH: Final = 60
 UNKNOWN: Final = "unknown"
-UNKNOWN_STOCK: Final = "unknown stock"
 
 
 @lru_cache(maxsize=1024)
@@ -113,10 +103,8 @@ class Status:
             may_count = _MAY_COUNT.fullmatch(sheet.header[index])
             if may_count or (is_table and bare in _MAY_DESCRIBE):
                 words = (text for text in texts if not (may_count and readings(text)))
-                if all(meanings[text] in {UNKNOWN, UNKNOWN_STOCK} for text in words):
+                if all(meanings[text] == UNKNOWN for text in words):
                     continue
-            if is_table and _MAY_BE_CONDITION.fullmatch(bare) and _is_condition(meanings):
-                continue
             if kind == "positive" and is_table and texts:
                 meanings[""] = meaning_of_empty(texts)
             self._meanings[index] = meanings
@@ -134,20 +122,6 @@ class Status:
         return None
 
 
-def _is_condition(meanings: dict[str, str]) -> bool:
-    """Whether no value is, contains or resembles a known state of sale."""
-    closed = INACTIVE | SOLD_OUT
-
-    def suggests_state(text: str) -> bool:
-        word = word_of(text)
-        if word in _OTHER_STATES or not closed.isdisjoint(words_of(text).split()):
-            return True
-        return bool(get_close_matches(word, closed | _FOR_SALE, 1, _NEAR_MISS))
-
-    is_unknown = {*meanings.values()} == {UNKNOWN}
-    return is_unknown and not any(map(suggests_state, [*meanings][:SAMPLE]))
-
-
 def _holds_statuses(texts: list[str]) -> bool:
     """Whether the words alone identify a status column. Pairs such as online and offline, or public
     and private, are not enough, because they can also describe the product."""
@@ -157,7 +131,7 @@ def _holds_statuses(texts: list[str]) -> bool:
 
 
 def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:
-    """Classify a status value as "inactive", "sold out", UNKNOWN or UNKNOWN_STOCK, or as "" if the
+    """Classify a status value as "inactive", "sold out" or UNKNOWN, or as "" if the
     product can be sold. `kind` is a key of `_KINDS`, and `codes` are numbers that mean inactive."""
     is_rule = kind in {"positive", "negative"}
     word, truth = word_of(text), truth_of(text)
@@ -171,4 +145,4 @@ def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:
         return "sold out"
     if word in ACTIVE or word in IN_STOCK:
         return ""
-    return UNKNOWN if is_rule else UNKNOWN_STOCK
+    return UNKNOWN
