@@ -31,7 +31,7 @@ HELM4 = "helm.sh/helm/v4"
 UNITTEST = "github.com/helm-unittest/helm-unittest"
 PROVISIONER = "github.com/rancher/local-path-provisioner"
 OPENAPI = "kubernetes-openapi"
-GO_VERSION = (1, 21)  # the first that downloads the toolchain that a go.mod names
+GO_VERSION = (1, 27)
 OPTIMIZED = ("kube", "coredns", "helm", "helm4")
 """The other programs do so little work that optimizing them costs more time than it saves."""
 

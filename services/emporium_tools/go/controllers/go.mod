@@ -1,7 +1,7 @@
 // Two programs share this module, so that client-go is compiled only once.
 module emporium/cluster/controllers
 
-go 1.24.0
+go 1.27.0
 
 tool github.com/rancher/local-path-provisioner
 

@@ -1,6 +1,6 @@
 module emporium/cluster/coredns
 
-go 1.25.0
+go 1.27.0
 
 tool github.com/coredns/coredns
 

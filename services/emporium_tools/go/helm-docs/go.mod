@@ -1,6 +1,6 @@
 module emporium/cluster/helm-docs
 
-go 1.24.0
+go 1.27.0
 
 tool github.com/norwoodj/helm-docs/cmd/helm-docs
 

@@ -1,6 +1,6 @@
 module emporium/cluster/helm-unittest
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/helm-unittest/helm-unittest/cmd/helm-unittest
 

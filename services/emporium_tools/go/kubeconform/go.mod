@@ -1,6 +1,6 @@
 module emporium/cluster/kubeconform
 
-go 1.26
+go 1.27.0
 
 tool github.com/yannh/kubeconform/cmd/kubeconform
 

@@ -1,4 +1,4 @@
 // Never imported. Kubernetes names it in its go.mod, and no module server has it.
 module k8s.io/sample-cli-plugin
 
-go 1.24.0
+go 1.27.0
