@@ -174,6 +174,16 @@ class Helm:
         self._wait("rollback", self.release, wait_s=wait_s)
         return self.revision()
 
+    def rollback_to_rendered_secret(self, revision: int, *, wait_s: float) -> None:
+        """Go back to a revision of a chart before 0.8.0. Helm 3.19 fails the first time, because
+        the Secret exists but is not in the current revision."""
+        try:
+            self._wait("rollback", self.release, str(revision), wait_s=wait_s)
+        except ToolError as error:
+            if "no Secret with the name" not in str(error):
+                raise
+            self._wait("rollback", self.release, str(revision), wait_s=wait_s)
+
     def test(self, wait_s: float) -> str:
         """Run the chart's own tests. Returns their output."""
         words = ("test", self.release, "--logs", f"--timeout={wait_s:g}s")

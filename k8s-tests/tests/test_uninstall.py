@@ -1,4 +1,4 @@
-"""`helm uninstall` leaves only the claims, and a new installation on them has every order."""
+"""`helm uninstall` leaves the claims and the Secret, and a new installation has every order."""
 
 import re
 
@@ -8,7 +8,7 @@ from emporium_e2e.client import wait_until
 from emporium_e2e.session import RunResult
 from emporium_e2e.workload import GONE_S, STORE, Shop
 
-CLAIM = re.compile(rf"persistentvolumeclaim/data-{STORE}-(catalog|order)-\d")
+KEPT = re.compile(rf"persistentvolumeclaim/data-{STORE}-(catalog|order)-\d|secret/{STORE}-secrets")
 DEFAULT_OBJECTS = {"configmap/kube-root-ca.crt", "serviceaccount/default"}
 """The objects of every namespace."""
 SMOKE_POD = f"pod/{STORE}-smoke"
@@ -32,16 +32,16 @@ def left(shop: Shop) -> list[str]:
     return sorted(set(names.split()) - DEFAULT_OBJECTS - {SMOKE_POD})
 
 
-def test_uninstall_leaves_only_the_claims(shop: Shop, orders: list[tuple[object, ...]]) -> None:
-    """The claims of catalog and order stay, and no other object."""
+def test_uninstall_leaves_only_the_state(shop: Shop, orders: list[tuple[object, ...]]) -> None:
+    """The Secret and the claims of catalog and order stay, and no other object."""
     assert orders
-    claims = [name for name in left(shop) if CLAIM.fullmatch(name)]
-    assert len(claims) >= 6
+    kept = [name for name in left(shop) if KEPT.fullmatch(name)]
+    assert len(kept) >= 7
     shop.helm.uninstall(GONE_S)
     wait_until(
-        "only the claims are left",
+        "only the claims and the Secret are left",
         GONE_S,
-        lambda: left(shop) == claims,
+        lambda: left(shop) == kept,
         lambda: ", ".join(left(shop)),
     )
 

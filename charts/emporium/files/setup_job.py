@@ -1,7 +1,7 @@
 """The chart's setup Job: changes to Kubernetes objects that a manifest cannot express.
 
 The chart embeds this file, and it uses only the standard library, so it runs in the images of
-every release. Its arguments are a task name and the task's parameters as a JSON object.
+every release. Its arguments are pairs of a task name and the task's parameters as a JSON object.
 """
 
 import base64
@@ -46,7 +46,7 @@ def request(method: str, path: str, body: Json | None = None, patch: str = "") -
 def update(path: str, seen: Json, metadata: Json, **fields: Json) -> None:
     """Merge changes into an object, unless it has changed since it was seen."""
     metadata = metadata | {"resourceVersion": seen["metadata"]["resourceVersion"]}
-    # Under Helm's manager name, a release that adopts the object later has no conflicts.
+    # Under Helm's manager name, a later upgrade or rollback has no conflicts.
     body = {"metadata": metadata, **fields}
     request("PATCH", f"{path}?fieldManager=helm", body, "merge-patch+json")
 
@@ -69,8 +69,8 @@ def secret_data(
 ) -> Json:
     """The merge patch that keeps or generates the wanted generations and removes the others.
 
-    The keys are those of templates/secrets.yaml, and `internal` is ordered newest first. `tokens`
-    maps the key that clients read to the key of its generation.
+    `internal` has the keys of the internal secret's generations, newest first. `tokens` maps the
+    key that clients read to the key of its generation.
     """
     old = {key: base64.b64decode(value) for key, value in stored.items()}
     wanted = {"internal": internal} | {name: [key] for name, key in tokens.items()}
@@ -106,6 +106,13 @@ def ensure_secret(
     print(f"secret/{name}: {'updated ' + ', '.join(changed) if changed else 'unchanged'}")
 
 
+def keep_secret(namespace: str, name: str) -> None:
+    """Keep Helm from deleting a Secret that only the previous chart rendered."""
+    body = {"metadata": {"annotations": {"helm.sh/resource-policy": "keep"}}}
+    request("PATCH", f"/api/v1/namespaces/{namespace}/secrets/{name}", body, "merge-patch+json")
+    print(f"secret/{name}: Helm no longer manages it")
+
+
 def release_replicas(namespace: str, names: list[str]) -> None:
     """Remove the ownership of spec.replicas that scaling took from Helm. No pod changes."""
     for name in names:
@@ -121,8 +128,6 @@ def release_replicas(namespace: str, names: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    task, parameters = sys.argv[1], json.loads(sys.argv[2])
-    if task == "secret":
-        ensure_secret(**parameters)
-    else:
-        release_replicas(**parameters)
+    tasks = {"keep": keep_secret, "secret": ensure_secret, "replicas": release_replicas}
+    for task, parameters in zip(sys.argv[1::2], sys.argv[2::2], strict=True):
+        tasks[task](**json.loads(parameters))

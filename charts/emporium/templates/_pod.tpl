@@ -149,11 +149,10 @@ httpGet:
             {{- end }}
             - key: operator-token{{ $suffix }}
               path: operator-token
-      {{- /* A user's Secret may lack these keys, and a rollback removes them from Helm's. Only the
-      setup Job may add them after a pod is created, so then the pod must wait. */}}
+      {{- /* A user's Secret may lack these keys. If the setup Job may still add them, the pod must wait. */}}
       - secret:
           name: {{ $secret }}
-          optional: {{ ne (include "emporium.secretOwner" .root) "job" }}
+          optional: {{ not (include "emporium.podsAwaitSetup" .root) }}
           items:
             - key: manage-token{{ $suffix }}
               path: manage-token

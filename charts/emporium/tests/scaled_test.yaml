@@ -1,15 +1,19 @@
 suite: Upgrades after kubectl scale
 templates:
-  - setup/replicas.yaml
+  - setup/job.yaml
   - client/voters.yaml
 release:
   name: bookstore
+set:
+  secrets.existing: mine
 kubernetesProvider:
   scheme:
     apps/v1/StatefulSet:
       gvr: {group: apps, version: v1, resource: statefulsets}
       namespaced: true
+    v1/Secret: {gvr: {version: v1, resource: secrets}, namespaced: true}
   objects:
+    - {apiVersion: v1, kind: Secret, metadata: {name: mine, namespace: helm4}}
     - apiVersion: apps/v1
       kind: StatefulSet
       metadata:
@@ -32,14 +36,21 @@ kubernetesProvider:
       spec: {replicas: 2.0, template: *five}
 tests:
   - it: a conflict is resolved with access to that StatefulSet only
-    template: setup/replicas.yaml
+    template: setup/job.yaml
     release: {namespace: helm4}
     set: {order.replicas: 5}
     documentSelector: {path: kind, value: Role}
     asserts:
       - equal: {path: "rules[0].resourceNames", value: [bookstore-emporium-order]}
+  - it: one Job also generates the Secret
+    template: setup/job.yaml
+    release: {namespace: helm4, upgrade: true}
+    set: {order.replicas: 5, secrets.existing: ""}
+    documentSelector: {path: kind, value: Role}
+    asserts:
+      - lengthEqual: {path: rules, count: 2}
   - it: an equal count is no conflict
-    template: setup/replicas.yaml
+    template: setup/job.yaml
     release: {namespace: helm4}
     asserts:
       - hasDocuments: {count: 0}

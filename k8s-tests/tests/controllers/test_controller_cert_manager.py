@@ -166,13 +166,14 @@ def trust_only(site: Site, ca: str) -> None:
 
 
 def uninstall(site: Site) -> None:
-    """The manual's command deletes the five Secrets that stay, and not the user's own."""
+    """The manual's command deletes the six Secrets that stay, and not the user's own."""
 
     def secrets() -> set[str]:
         return {each["metadata"]["name"] for each in site.kubectl.items("secrets")}
 
     site.shop.helm.uninstall(GONE_S)
-    assert secrets() == {"company", f"{STORE}-authority", *(f"{STORE}-{r}-tls" for r in PODS)}
+    kept = ("secrets", "authority", *(f"{role}-tls" for role in PODS))
+    assert secrets() == {"company", *(f"{STORE}-{name}" for name in kept)}
     command = documented(r"NAMESPACE (delete secret .*)", "kubernetes.md")
     site.kubectl.text(*command.replace("NAME", RELEASE).split())
     assert secrets() == {"company"}

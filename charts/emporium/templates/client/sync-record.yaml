@@ -3,7 +3,7 @@
 {{- /* Argo CD does not compare hooks, and syncs automatically only if something differs. This digest
 makes it see every change of a hook. It omits Secrets, because it could confirm a guessed password. */}}
 {{- $hooks := list }}
-{{- range list "client/finalize.yaml" "client/sync.yaml" "client/sync-start.yaml" "setup/secret.yaml" }}
+{{- range list "client/finalize.yaml" "client/sync.yaml" "client/sync-start.yaml" "setup/job.yaml" }}
 {{- $hooks = append $hooks (include (print $.Template.BasePath "/" .) $) }}
 {{- end }}
 {{- range .Values.extraObjects }}

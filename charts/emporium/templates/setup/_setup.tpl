@@ -1,10 +1,8 @@
-{{/* A Job that runs a `task` of files/setup_job.py with `parameters`, and the account, RBAC `rule`
-and NetworkPolicy that it needs. All objects get `annotations`; the annotation named by `orderBy`
-creates the Job last. The tasks exclude each other, so they share their object names. */}}
+{{/* A Job that runs `tasks` of _tasks.tpl, and the account, Role and NetworkPolicy that it needs. */}}
 {{- define "emporium.setup" -}}
 {{- $setup := dict "root" .root "role" "setup" -}}
 {{- $name := include "emporium.roleName" $setup -}}
-{{- $metadata := include "emporium.setupMetadata" (dict "task" . "name" $name "order" -2) -}}
+{{- $metadata := include "emporium.setupMetadata" (dict "root" .root "name" $name "order" 1) -}}
 {{- $spec := include "emporium.setupJob" . -}}
 {{- if not .root.Values.serviceAccount.existing.setup }}
 ---
@@ -18,7 +16,9 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 {{ $metadata }}
 rules:
+  {{- range .tasks }}
   - {{ toJson .rule }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -44,24 +44,36 @@ spec:
   {{- $egress := print (include "emporium.dns" .root) "\n" (include "emporium.apiServer" .root) }}
   {{- include "emporium.extraRules" (dict "root" .root "egress" $egress) | indent 2 }}
 {{- end }}
+{{- /* Jobs are immutable, and only Helm deletes the previous one first. */}}
+{{- if include "emporium.offline" .root }}{{ $name = printf "%s-%s" $name (sha256sum $spec | trunc 8) }}{{ end }}
 ---
-# Jobs are immutable, so the name ends in a hash of the spec.
 apiVersion: batch/v1
 kind: Job
-{{ include "emporium.setupMetadata" (dict "task" . "name" (printf "%s-%s" $name (sha256sum $spec | trunc 8)) "order" -1) }}
+{{ include "emporium.setupMetadata" (dict "root" .root "name" $name "order" 2) }}
 spec:
   {{- $spec | nindent 2 }}
 {{- end }}
 
+{{/* The Job follows its permissions in `order`, and both follow the removal of voters, which needs
+the operator token of the running replicas. In rendered manifests, they are no Helm hooks, so they
+survive --no-hooks and tools that drop hooks. */}}
 {{- define "emporium.setupMetadata" -}}
 metadata:
   name: {{ .name | quote }}
-  namespace: {{ .task.root.Release.Namespace | quote }}
+  namespace: {{ .root.Release.Namespace | quote }}
   labels:
-    {{- include "emporium.labels" (dict "root" .task.root "role" "setup") | nindent 4 }}
+    {{- include "emporium.labels" (dict "root" .root "role" "setup") | nindent 4 }}
   annotations:
-    {{- include "emporium.strings" .task.annotations | nindent 4 }}
-    {{ .task.orderBy }}: {{ .order | quote }}
+    {{- if include "emporium.offline" .root }}
+    argocd.argoproj.io/hook: PreSync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+    argocd.argoproj.io/sync-wave: {{ sub .order 3 | quote }}
+    {{- else }}
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: {{ .order | quote }}
+    {{- end }}
 {{- end }}
 
 {{/* The pod lacks the store's selector. Otherwise the installed default-deny policy would block it in
@@ -84,6 +96,8 @@ template:
   metadata:
     # A service mesh's sidecar would keep the Job from completing.
     {{- $labels := set (include "emporium.setupSelector" .root | fromYaml) "sidecar.istio.io/inject" "false" }}
+    {{- /* `make install` finds a stuck hook by this label. */}}
+    {{- if not (include "emporium.offline" .root) }}{{ $_ := set $labels "app.kubernetes.io/instance" .root.Release.Name }}{{ end }}
     {{- include "emporium.podMetadata" (dict "root" .root "labels" $labels "annotations" (dict "linkerd.io/inject" "disabled")) | nindent 4 }}
   spec:
     # Retrying in the same pod gives the network plugin time to apply its policy.
@@ -99,7 +113,9 @@ template:
           - |
             {{- .root.Files.Get "files/setup_job.py" | trim | nindent 12 }}
         args:
-          {{- include "emporium.list" (list .task (toJson .parameters)) | nindent 10 }}
+          {{- range .tasks }}
+          {{- include "emporium.list" (list .name (toJson .parameters)) | nindent 10 }}
+          {{- end }}
         terminationMessagePolicy: FallbackToLogsOnError
         securityContext:
           {{- include "emporium.containerSecurity" . | nindent 10 }}
