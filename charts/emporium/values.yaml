@@ -375,7 +375,7 @@ tls:
 secrets:
   # -- Existing Secret with `internal` and `operator-token`, and optionally `manage-token`,
   # `sell-token` and `read-token`, each with one or two lines, newest first. If empty, the chart
-  # generates one and keeps it across upgrades
+  # generates one, which survives upgrades, rollbacks and uninstalling
   existing: ""
   # -- Secret whose key `tokens` has the hashes of named tokens; empty uses `FULLNAME-tokens`. It is
   # optional, and `emporium token add` creates it
