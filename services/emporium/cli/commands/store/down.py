@@ -20,22 +20,23 @@ def register(commands: Commands) -> None:
 
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Ask `up` to stop. If `up` was killed, stop its orphaned processes."""
+    """Ask `up` to stop. If `up` was killed, stop its orphaned processes. The exit code is 1 if the
+    archive may lack changes, so that a script does not go on to delete the data."""
     folder = folder_of(arguments)
     launcher = Launcher.running(folder, any_format=True)
     supervisor = launcher.supervisor()
-    warning = _archive_warning(launcher, is_orphaned=supervisor is None)
+    result = _archive_warning(launcher, is_orphaned=supervisor is None)
     if supervisor is None:
         stop_processes(launcher, console)
     else:
         stop_supervisor(launcher, supervisor)
         console.line(f"The store has stopped{DATA_STAYS}")
-    if warning:
-        result = ""
-        with contextlib.suppress(OSError, UnicodeError):
-            result = folder.archive_result_file.read_text()
-        console.line(result or warning)
-    return 0
+    if not result:
+        return 0
+    with contextlib.suppress(OSError, UnicodeError):
+        result = folder.archive_result_file.read_text() or result
+    console.line(result)
+    return int(result.startswith("Warning:"))
 
 
 def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
