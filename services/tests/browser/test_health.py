@@ -115,6 +115,7 @@ def test_a_late_archive_shows_until_it_has_caught_up(browser, tmp_path):
     """Both on the Cluster page and on the staff's Sale page."""
     target = tmp_path / "archive"
     target.write_text("a file is in the way")
+    RunningStore(tmp_path, counts=SMALL).close()  # an empty store would not start
     with (
         contextlib.closing(RunningStore(tmp_path, "--archive", str(target), counts=SMALL)) as store,
         browser.visit(store.address, SCREEN) as page,

@@ -1,6 +1,7 @@
-"""Distinguishes a store's first start from a loss of its data, for `--if-exists`."""
+"""Distinguishes a store's first start from a loss of its data."""
 
 import shlex
+from pathlib import Path
 from time import sleep
 from typing import Final
 
@@ -15,6 +16,16 @@ MOUNTED: Final = ".emporium-archive"
 """A file that distinguishes a new archive's directory from the mount point of a missing volume."""
 _WATCH_S: Final = 2 * IDLE_MARK_MS // 1000
 _POLL_S: Final = 5
+
+
+def create_if_mounted(objects: Objects, data: Path) -> None:
+    """Create a new archive's directory, unless its volume may be missing. A missing volume leaves
+    an empty mount point or none, so the parent must have other files, be mounted, or lead to the
+    data directory `data`. Raises LocalError."""
+    if is_url(objects.url) or (path := Path(objects.url)).exists() or not path.parent.is_dir():
+        return
+    if path.parent.is_mount() or data.is_relative_to(path.parent) or any(path.parent.iterdir()):
+        objects.put(MOUNTED, b"")
 
 
 def has_lost_store(objects: Objects, report: Report) -> bool:

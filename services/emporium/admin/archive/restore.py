@@ -194,6 +194,7 @@ def read_history(
         dict.fromkeys(store.replicas, ledger.orders),
         store.price_decimals,
         table,
+        had_archive=True,
     )
     changes = records(ledger, 0, ledger.length) if stamp else ()
     first = next((each.stamp for each in changes if each.stamp), tip.origin.time)

@@ -2,7 +2,7 @@
 
     {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
      "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
-     "like": …, "dialect": …, "price_decimals": …, "settings": {…}}
+     "like": …, "dialect": …, "price_decimals": …, "settings": {…}, "had_archive": true}
     the lines of the order group's backup
     the lines of the catalog's backup
 
@@ -91,6 +91,9 @@ PRESET = ("like", "dialect")
 _ALL_SETTINGS_VERSION = 9
 """The first backup version that certainly has all settings. An older backup may come from a release
 that did not save every option of `emporium up`."""
+HAD_ARCHIVE = "had_archive"
+"""A key in the backup of a store with an archive. A restore copies it to settings.json, where it
+stays until `up` has been told whether to archive."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -115,6 +118,7 @@ class StoreBackup:
     order_counts: dict[str, int] = field(default_factory=dict)
     price_decimals: int = DEFAULT_DECIMALS
     table: Path | None = None  # an SQLite file that already has the catalog's rows, if any
+    had_archive: bool = False
 
     def orders(self, role: str) -> int:
         """The number of orders in one group's part."""
@@ -284,6 +288,7 @@ def _take_backup(
         settings=portable_settings(folder),
         order_counts={role: states[role].sales.orders for role in ROLES},
         price_decimals=decimals_in(store),
+        had_archive=bool(_settings(folder).get("ARCHIVE")),
     )
 
 
@@ -362,6 +367,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         **backup.preset,
         **decimals_record(backup.price_decimals),
         "settings": backup.settings,
+        **({HAD_ARCHIVE: True} if backup.had_archive else {}),
     }
     yield json.dumps(header) + "\n"
     for role in ROLES:
@@ -392,6 +398,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             preset,
             dict(header.get("settings", {})),
             price_decimals=decimals_in(header),
+            had_archive=bool(header.get(HAD_ARCHIVE)),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(
@@ -602,6 +609,8 @@ def restore(
     settings = _portable(backup.settings) | _settings(folder)
     if is_private(backup.settings):
         settings |= PRIVATE
+    if backup.had_archive:
+        settings[HAD_ARCHIVE] = "true"
     try:
         done = _replace_groups(folder, backup, progress, private=is_private(settings))
         write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})

@@ -11,19 +11,28 @@ from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_stor
 _IF_EXISTS: Final = "if_exists"
 
 
-def mark_if_empty(folder: StoreFolder) -> bool:
-    """Write the `restoring` marker file for `restore --if-exists`, unless the directory has a
-    store. Returns False if it has a store.
+def _is_marked(folder: StoreFolder) -> bool:
+    marker = read_json(folder.restoring_file) or {}
+    return FORCED_ROLE not in marker and bool(marker.keys() & {_IF_EXISTS, "backup"})
 
-    If the restore later fails, for any reason, the marker stays. Raises LocalError if the directory
-    is unusable, or if an earlier restore without `--if-exists` was interrupted before it wrote any
-    replica's data.
+
+def is_empty(folder: StoreFolder) -> bool:
+    """Whether the directory has no store, or a restore that can be repeated without a choice.
+
+    Raises LocalError if the directory is unusable, or if an explicit restore was interrupted before
+    it wrote any replica's data.
     """
     folder.check()
-    marker = read_json(folder.restoring_file) or {}
-    if FORCED_ROLE in marker or not marker.keys() & {_IF_EXISTS, "backup"}:
-        if read_store(folder) is not None:
-            return False
+    return _is_marked(folder) or read_store(folder) is None
+
+
+def mark_if_empty(folder: StoreFolder) -> bool:
+    """Write the `restoring` marker file of an automatic restore, unless the directory has a store.
+    Returns False if it has a store. If the restore later fails, for any reason, the marker stays.
+    Raises LocalError."""
+    if not is_empty(folder):
+        return False
+    if not _is_marked(folder):
         folder.make()
         write_json(folder.restoring_file, {_IF_EXISTS: True})
     return True
@@ -32,9 +41,9 @@ def mark_if_empty(folder: StoreFolder) -> bool:
 def unmark(folder: StoreFolder) -> bool:
     """Undo `mark_if_empty`. Returns False, and keeps the marker, if a restore has already written
     replica data."""
-    if is_empty := _IF_EXISTS in (read_json(folder.restoring_file) or {}):
+    if was_empty := _IF_EXISTS in (read_json(folder.restoring_file) or {}):
         folder.restoring_file.unlink()
-    return is_empty
+    return was_empty
 
 
 @contextlib.contextmanager
@@ -45,19 +54,19 @@ def restoring(folder: StoreFolder) -> Iterator[None]:
     After a failure, the marker is removed only if the backup or archive was rejected. Raises
     LocalError.
     """
-    is_empty = is_rejected = False
+    was_empty = is_rejected = False
     folder.check()
     with folder.removed_on_failure(keep=lambda: not is_rejected):
         folder.make()
         # If `read_store` fails, no store can start from the directory, so it needs no marker.
         with contextlib.suppress(LocalError):
-            is_empty = read_store(folder) is None
-        if is_empty:
+            was_empty = read_store(folder) is None
+        if was_empty:
             write_json(folder.restoring_file, {})
         try:
             yield
         except LocalError as error:
             has_begun = any(folder.root.glob("replicas/*/*"))
-            if is_rejected := is_empty and not has_begun and not isinstance(error, StorageError):
+            if is_rejected := was_empty and not has_begun and not isinstance(error, StorageError):
                 folder.restoring_file.unlink(missing_ok=True)
             raise

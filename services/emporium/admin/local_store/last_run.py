@@ -5,7 +5,6 @@ this record when it rewrites the file. If such a release ran last, this module t
 record, and cannot mistake an older run for the last run.
 """
 
-import shlex
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -44,14 +43,12 @@ def next_run(
     plan: Plan,
     *,
     restart: bool,
-    names_archive: bool,
     existing: dict[str, Any] | None,
 ) -> tuple[Run, list[str]]:
     """Describe the run that `plan` will start, and list its differences from the last run.
 
-    Raises CommandLineError if a copied data directory would write to its original's archive, or to
-    an archive that the user has not confirmed by passing `--archive`. `names_archive` says whether
-    this run has that option. `existing` is the store.json of an existing store.
+    Raises CommandLineError if a copied data directory would write to its original's archive.
+    `existing` is the store.json of an existing store.
     """
     last = _read(folder)
     before = last.settings if last else {}
@@ -65,21 +62,20 @@ def next_run(
             "pass --archive '' or a target of its own; if this directory replaces the original,"
             " rename the original first",
         )
-    # A copy's archive target must be confirmed once with `--archive`. Check that at every start,
-    # not only the first, because the shell may still export the original's EMPORIUM_ARCHIVE.
-    confirmed = "" if is_copy else before.get(_ARCHIVE, "")
-    if run.was_copied and not names_archive and now.get(_ARCHIVE, "") not in ("", confirmed):
-        raise CommandLineError(
-            f"{folder.root} seems to have been copied or moved, and the archive in"
-            f" {now[_ARCHIVE]} may belong to the original",
-            "for a copy, add --archive '' or a target of its own; if this directory is or replaces"
-            f" the original, add --archive {shlex.quote(now[_ARCHIVE])} once",
-        )
     if existing is None:
         return run, []
     if last is None and existing.get("settings_restored"):
         return run, ["Settings that are in neither the backup nor the options have their defaults."]
     return run, (_changes(before, now) if last else []) + _warnings(before, now)
+
+
+def unconfirmed_archive(folder: StoreFolder, run: Run) -> str:
+    """The archive of `run`, if the directory may be a copy that has not written there yet. This
+    applies to every start, because a clone keeps its original's boot script."""
+    target, last = run.settings.get(_ARCHIVE, ""), _read(folder)
+    if last and last.settings.get(_ARCHIVE) == target and not may_be_copy(folder, last.place):
+        return ""
+    return target if run.was_copied else ""
 
 
 def is_copy_without(folder: StoreFolder, archive: str) -> bool:

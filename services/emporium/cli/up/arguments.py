@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin.inspect.superseded import require_current_majorities
+from emporium.admin.inspect.survey import is_pulled
 from emporium.admin.local_store.description import check_same_store, describe, preset_record
 from emporium.admin.local_store.design_layout import DesignLayout, endpoints_of
 from emporium.admin.local_store.environment import check_settings
@@ -98,6 +99,11 @@ class RequestedStore:
 def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> RequestedStore:
     """The store that the command line asks for. Raises LocalError."""
     existing = read_store(folder)
+    if existing and is_pulled(folder):
+        raise LocalError(
+            f"{folder.root} was pulled from Kubernetes, whose pods may have voted and sold since",
+            f"run {folder.command('backup FILE')}, and restore that file to another directory",
+        )
     before = existing or {}
     if arguments.edition not in (None, before.get("edition")):
         before = {}
@@ -155,13 +161,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
         require_current_majorities(folder, existing)
     missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
     text = items_as_lines(items, decimals)
-    run, changes = next_run(
-        folder,
-        plan,
-        restart=arguments.restart,
-        names_archive=bool(arguments.archive),
-        existing=existing,
-    )
+    run, changes = next_run(folder, plan, restart=arguments.restart, existing=existing)
     return RequestedStore(
         plan, text, existing, (*notes, *changes), design, missing, remembered, run
     )

@@ -99,8 +99,8 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
     run("verify", "--archive", archive, "--history", history)
     run("restore", archive, "--history", history, "--data", data)
     restored_settings = json.loads((data / "settings.json").read_text())
-    assert restored_settings == {"format": "private-store", "PRIVATE": "true", "CURRENCY": "CHF"}
-    with running(data):
+    assert restored_settings["CURRENCY"] == "CHF" and "ARCHIVE" not in restored_settings
+    with running(data, "--archive", ""):
         assert run("export", tmp_path / "before", "--data", data) == items
 
 
@@ -439,7 +439,7 @@ def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
             run("buy", "a", "--data", data)
         eventually(lambda: lag(run, "--data", data).get("archive_problem"), "a problem")
         run("status", "--data", data, code=1)
-        assert "3 ledger rows" in run("down", "--data", data)
+        assert "3 ledger rows" in run("down", "--data", data, code=1)
 
 
 def test_until_names_the_orders_whose_payment_it_undoes(tmp_path, run):

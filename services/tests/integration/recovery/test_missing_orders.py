@@ -13,6 +13,7 @@ from contextlib import closing
 import pytest
 
 from emporium.core.storage.proofs_file import PROOFS
+from emporium.local.folder import write_json
 from tests.support.processes.faulty_store import CATALOGS, NODES, FaultyStore
 from tests.support.waiting import eventually
 
@@ -110,16 +111,16 @@ def test_a_restore_shows_the_orders_that_it_adds_and_asks(machine):
 
 
 @pytest.mark.slow
-def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path, monkeypatch):
+def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
     """It keeps its stock and price, and goes on archiving and restarting."""
     with closing(FaultyStore(tmp_path, archived=True, size=1)) as store:
         store.up()
         store.close()
         real = store.folder.root.rename(tmp_path / "real")
         shutil.copytree(real, store.folder.root)
-        with monkeypatch.context() as patch:  # as in the manual's script
-            patch.setenv("EMPORIUM_ARCHIVE", str(store.archive))
-            assert store.run("up").returncode == 2
+        assert store.run("up", "--archive", str(store.archive)).returncode == 2
+        write_json(store.folder.settings_file, {})  # an exact clone cannot be recognized
+        store.folder.events_file.unlink()
         store.up()
         assert store.run("edit-item", "gala", "--price", "0.01").returncode == 0
         store.sell()

@@ -70,5 +70,5 @@ def test_a_sale_is_restored(server, tmp_path):
     shutil.rmtree(data)
     assert main(["verify", "--archive", target]) == 0
     assert main(["restore", target, "--data", str(data)]) == 0
-    with running(data) as store:
+    with running(data, "--archive", "") as store:
         expect_everything_kept(sender(store))

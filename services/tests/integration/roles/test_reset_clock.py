@@ -63,7 +63,7 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     run("verify", "--all")
     run("backup", tmp_path / "backup")
     for source in (archive, tmp_path / "backup"):
-        with restored(source):
+        with restored(source, "--archive", archive):
             run("buy", "ticket")
 
 
@@ -77,7 +77,7 @@ def test_a_store_that_is_ahead_reports_it_until_it_is_reset(tmp_path, run):
     with open_target(str(archive)) as objects:
         assert shop.archiver(objects).sync()
     run("restore", archive, "--yes", data=data)
-    up = Up("--data", str(data), "--config", str(config))
+    up = Up("--data", str(data), "--config", str(config), "--archive", "")
     try:
         up.ready()
         get = partial(call, sender(LocalCluster.running(StoreFolder(data))))

@@ -18,6 +18,7 @@ from emporium.cli.shared.options import Commands, add_data, folder_of
 from emporium.cli.shared.stopping import DATA_STAYS, stop_processes
 from emporium.cli.status import health as status_health
 from emporium.cli.status import table
+from emporium.cli.up.archive_target import confirm_target, restore_lost_store
 from emporium.cli.up.arguments import (
     RequestedStore,
     create_missing_table,
@@ -124,7 +125,9 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     folder = folder_of(arguments)
     if arguments.renewed:
         return _take_over(folder, console)
+    restore_lost_store(arguments, folder, console)
     requested = requested_store(arguments, folder)
+    confirm_target(arguments, requested, folder, console)
     launcher = Launcher(folder, requested.plan)
     with (
         contextlib.ExitStack() as output,

@@ -1,20 +1,27 @@
 """What `up` remembers, reports and refuses from one run to the next. No process is started."""
 
+import io
 import json
 import shutil
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 
+from emporium.admin.archive import presence
 from emporium.admin.backup import store_backup
+from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.store_backup import portable_settings
 from emporium.cli.commands.store import up as store
 from emporium.cli.main import main
 from emporium.core.ops.config import settings
+from emporium.core.storage.restore import placed_backup
 from emporium.local.event_file import add_event
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.modes import recorded
+from tests.support.in_memory.archived_shop import Shop
+from tests.support.old_data import unpack
 from tests.support.sampling import sampled
 
 PRESCRIBED = [
@@ -220,30 +227,50 @@ def test_a_backup_carries_only_chosen_settings_that_hold_on_any_machine(up, data
     assert portable_settings(StoreFolder(data)) == {"ORDER_ACKNOWLEDGE": "recorded"}
 
 
+def test_journals_from_kubernetes_start_no_store(up, data):
+    """Their pods may have voted and sold since."""
+    up()
+    edit(data / "store.json", pulled=True)
+    up(code=1)
+
+
 @pytest.fixture
 def target(up, tmp_path):
     """The archive of the store in `data`."""
     return up("--archive", tmp_path / "archive").archive
 
 
-@pytest.mark.parametrize("choice", ["", "s3://drill"])
-def test_a_copy_never_inherits_the_target(up, data, target, monkeypatch, choice):
-    """Nor does it take the target from a variable, even after it has run."""
+@pytest.fixture
+def reply(monkeypatch):
+    """A function that types one line at a terminal."""
+
+    def type_line(text):
+        keyboard = io.StringIO(f"{text}\n")
+        keyboard.isatty = lambda: not keyboard.tell()
+        monkeypatch.setattr("sys.stdin", keyboard)
+
+    return type_line
+
+
+def test_a_copy_never_inherits_the_target(up, data, target, monkeypatch):
+    """Nor does it take the target from a boot script, even after it has run."""
     copy = shutil.copytree(data, data.with_name("copy"))
     assert "--archive" in up(root=copy, code=2).text
-    up("--archive", choice, root=copy)
-    assert up(root=copy).archive == choice
+    up("--archive", "", root=copy)
+    assert up(root=copy).archive == ""
+    up("--archive", target, root=copy, code=2)
     monkeypatch.setenv("EMPORIUM_ARCHIVE", target)
     up(root=copy, code=2)
     assert up().archive == target
 
 
-def test_a_copy_cannot_repeat_the_command_line_of_its_original(up, data, target):
-    """It can once it has replaced the original."""
+def test_a_copy_cannot_repeat_the_command_line_of_its_original(up, data, target, reply):
+    """Not even at a terminal, where it can get a target of its own."""
     copy = shutil.copytree(data, data.with_name("copy"))
+    reply("yes")
     up("--archive", target, root=copy, code=2)
-    data.rename(data.with_name("retired"))
-    assert up("--archive", target, root=copy).archive == target
+    up("--archive", f"{target}-drill", root=copy)
+    assert up(root=copy).archive == f"{target}-drill"
 
 
 def test_a_renamed_directory_keeps_archiving(up, data, target):
@@ -254,14 +281,16 @@ def test_a_renamed_directory_keeps_archiving(up, data, target):
     up(code=2)
 
 
-def test_a_move_to_another_file_system_is_confirmed_once(up, data, target, monkeypatch):
-    """It cannot be told from a copy."""
-    monkeypatch.setenv("EMPORIUM_ARCHIVE", target)
+def test_a_move_to_another_file_system_is_confirmed_once(up, data, target, reply):
+    """It cannot be told from a clone, whose boot script has the same option."""
     moved = shutil.copytree(data, data.with_name("moved"))
     shutil.rmtree(data)
-    up(root=moved, code=2)
+    up("--archive", target, root=moved, code=2)
+    reply("no")
+    up("--archive", target, root=moved, code=2)
+    reply("yes")
     up("--archive", target, root=moved)
-    assert up(root=moved).archive == target
+    assert up("--archive", target, root=moved).archive == target
 
 
 @pytest.mark.parametrize(("changed", "code"), [("device", 0), ("device path", 2), ("machine", 2)])
@@ -282,3 +311,55 @@ def test_a_copy_from_an_earlier_release_is_recognized(up, data, target):
     (copy / "events").write_text(json.dumps(event | {"at": event["at"] - 60_000}) + "\n")
     up(root=copy, code=2)
     assert up().archive == target
+
+
+@pytest.fixture
+def lost(tmp_path, monkeypatch):
+    """The archive of a lost store with three ledger rows. Watching it takes no time."""
+    monkeypatch.setattr(presence, "sleep", lambda _: None)
+    with open_target(str(tmp_path / "archive")) as objects:
+        Shop().sell_and_archive(objects, 2)
+    return objects.url
+
+
+def restored_rows(data):
+    """The number of ledger rows that the catalog starts with."""
+    return placed_backup(data / "replicas/catalog-0", "catalog").ledger_length
+
+
+@pytest.mark.parametrize("by_variable", [False, True])
+def test_an_empty_store_is_restored_from_its_archive(up, data, lost, monkeypatch, by_variable):
+    """The same command resumes an interrupted restore."""
+    monkeypatch.setenv("EMPORIUM_ARCHIVE", lost * by_variable)
+    words = () if by_variable else ("--archive", lost)
+    with mock.patch.object(store_backup, "retire", side_effect=OSError):
+        up(*words, code=1)
+    assert up(*words).archive == lost
+    assert restored_rows(data) == 3
+
+
+@pytest.mark.parametrize("below", ["", "shop", "shops/gala"])
+def test_an_unmounted_archive_starts_no_store(up, data, tmp_path, below):
+    """The archive is the empty mount point, or lies below it."""
+    (mount := tmp_path / "mount").mkdir()
+    up("--archive", mount / below, code=1)
+    assert not data.exists() and not list(mount.iterdir())
+
+
+@pytest.mark.parametrize("keeps", [False, True])
+def test_a_restored_store_needs_a_choice_of_archive(up, data, lost, run, keeps):
+    """It is either the successor or a drill. The choice is remembered."""
+    run("restore", lost, "--data", data)
+    assert "--archive" in up(code=2).text
+    up("--archive", lost * keeps)
+    assert up().archive == lost * keeps
+
+
+@pytest.mark.parametrize("archived", [False, True])
+def test_a_backup_file_says_whether_its_store_had_an_archive(up, data, tmp_path, run, archived):
+    """One that had none starts without a choice."""
+    unpack("7f5e88bf-references", tmp_path)
+    write_json(tmp_path / "store/settings.json", {"ARCHIVE": "s3://shop" * archived})
+    run("backup", tmp_path / "file", "--data", tmp_path / "store")
+    run("restore", tmp_path / "file", "--data", data)
+    up(code=2 if archived else 0)

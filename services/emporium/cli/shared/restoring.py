@@ -1,0 +1,72 @@
+"""The steps that `restore` and `up` share to write a backup into a data directory."""
+
+import contextlib
+from collections.abc import Iterator
+
+from emporium.admin import audit_files
+from emporium.admin.archive.local_store import added_by
+from emporium.admin.archive.restore import read_archive
+from emporium.admin.backup import store_backup
+from emporium.admin.backup.object_store import open_target
+from emporium.admin.backup.scratch import remove_abandoned, scratch_in
+from emporium.admin.backup.store_backup import StoreBackup
+from emporium.admin.inspect.rules import broken_rules
+from emporium.cli.shared.confirmation import can_ask, require_yes
+from emporium.cli.shared.console import Console
+from emporium.core.ops.terminal import plural
+from emporium.local.folder import StoreFolder
+
+
+def _confirm(folder: StoreFolder, backup: StoreBackup, console: Console, *, yes: bool) -> None:
+    """Show what the restore would add to an existing store, and ask before it adds or discards
+    changes. A script needs --yes only to discard changes."""
+    if added := added_by(folder, backup):
+        console.line(f"The restore adds to the store in {folder.root}: {added.extent}")
+        for line in added.items:
+            console.line(f"  {line}")
+    if yes:
+        return
+    if dropped := store_backup.dropped_by(folder, backup):
+        require_yes(console, "restore", f"{folder.root}: {dropped}")
+    elif added and can_ask():
+        resume = f"{folder.command('resume-sales')} after {folder.command('up')}"
+        warning = f"If a clone or a rehearsal made these changes, cancel, and run {resume}."
+        require_yes(console, "restore", warning)
+
+
+def place(
+    folder: StoreFolder,
+    backup: StoreBackup,
+    modes: dict[str, str],
+    console: Console,
+    *,
+    yes: bool = False,
+) -> None:
+    """Write the backup into the data directory, once the operator has confirmed that."""
+    store_backup.check_stopped(folder)
+    _confirm(folder, backup, console, yes=yes)
+    for line in store_backup.restore(folder, backup, modes, console.progress):
+        console.line(f"  {line}")
+    audit_files.record(folder, "restored", backup=backup.made)
+    for line in broken_rules(backup.catalog.head):
+        console.line(f"Warning: {line}", "yellow")
+    console.line(
+        f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
+        f" {folder.root}."
+    )
+
+
+@contextlib.contextmanager
+def backup_from(
+    target: str, folder: StoreFolder, console: Console, until: int = 0, history: str = ""
+) -> Iterator[StoreBackup]:
+    """Build a backup from the archive, staged in the data directory. Raises LocalError."""
+
+    def warn(line: str) -> None:
+        console.line(f"Warning: {line}", "yellow")
+
+    remove_abandoned(folder.root)
+    with open_target(target, patient=True) as objects, scratch_in(folder.root) as scratch:
+        found = read_archive(objects, scratch, warn, console.progress, until=until, history=history)
+        console.line(found.summary())
+        yield found.backup
