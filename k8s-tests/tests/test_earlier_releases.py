@@ -188,7 +188,7 @@ def expect_holds_and_feed(shop: Shop) -> None:
         assert in_full(client.confirm(held.number)) == in_full(replace(held, state="confirmed"))
         first = next(each.number for each in client.orders() if each.state == "confirmed")
         assert terms(client.cancel(first)) == terms(client.order(first))
-        assert client.order(first).state in ("cancelled", "unknown")
+        assert client.order(first).state == "cancelled"
         for event in client.events():
             consumer.apply(event)
         findings = check_feed(consumer, client.items(), client.orders())

@@ -71,7 +71,7 @@ def test_a_hold_is_confirmed_with_the_sell_token(
                         expect_accepted(empty, token, held.number)
             expect_rejected(empty, sell)
         with connect(empty, token_of(empty, "sell")) as backend:
-            assert backend.confirm(held.number).state == "confirmed"
+            assert backend.confirm(held.number, held.request_id).state == "confirmed"
         with connect(empty, read) as consumer:
             events = [event.type for event in consumer.events()]
         assert events == ["item.created", "order.held", "order.confirmed"]

@@ -46,7 +46,7 @@ function rowsIn(body) {
   return (orders) => {
     rows = new Map(orders.map((order) => [idOf(order), rows.get(idOf(order)) ?? makeRow(order)]));
     for (const order of orders) {
-      const state = order.side === "sell" ? "sold back" : (order.state ?? "placed");
+      const state = order.side === "sell" ? "sold back" : order.state;
       report(rows.get(idOf(order)).querySelector(".state"), state, state);
     }
     arrange(body, [...rows.values()]);
