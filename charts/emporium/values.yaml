@@ -271,7 +271,7 @@ restore:
 
 backup:
   # -- Create a CronJob that takes an online backup, verifies it and deletes the oldest backups. See
-  # docs/operating/backup.md
+  # docs/operating/archive.md
   enabled: false
   # -- Cron schedule
   schedule: "17 3 * * *"

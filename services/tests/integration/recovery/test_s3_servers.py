@@ -1,4 +1,4 @@
-"""The results in docs/operating/s3-servers.md."""
+"""The results in docs/operating/archive.md."""
 
 import os
 import shutil
