@@ -135,9 +135,12 @@ def test_a_number_that_has_lost_digits_is_no_id(path):
         reader.read(xlsx(path, [HEADER, (12345678901234567.0, "Kite", 1, 1)]), ReadOptions())
 
 
-def test_ambiguous_text_among_numbers_has_a_warning(path):
+def test_ambiguous_text_among_numbers_stops_the_file(path):
     """The number 9.5 does not show that the text's dot is a decimal mark."""
-    assert "B3" in shown(xlsx(path, [("sku", "price"), ("a", 9.5), ("b", "1.500")]))[1]
+    xlsx(path, [("sku", "price"), ("a", 9.5), ("b", "1.500")])
+    with pytest.raises(FileError, match="B3"):
+        reader.read(path, ReadOptions())
+    assert reader.read(path, ReadOptions(decimal_mark=".")).items[1].price == 150
 
 
 def shown(path):

@@ -60,8 +60,8 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
     lines = _Lines(first_column, options)
     text = "".join(lines.line(number, row) for number, row in enumerate(rows, 1))
     has_header = len(lines.fields) > 1 or '"init"\t' in text
-    problem = "" if options.stock is not None else lines.shared_stock(merged)
-    return Table(text, "; ".join(lines.warnings()), others, name, has_header, problem)
+    warning, problem = lines.warning(), "; ".join(lines.problems(merged))
+    return Table(text, warning, others, name, has_header, problem)
 
 
 def _sheet_of(path: Path, sheet: str) -> bytes:
@@ -96,11 +96,11 @@ def _sheet_of(path: Path, sheet: str) -> bytes:
 
 
 class _Lines:
-    """Formats a sheet's rows as tab-separated lines, and collects the cells that need a warning.
+    """Formats a sheet's rows as tab-separated lines, and collects the doubtful cells.
     The rows must be passed from top to bottom."""
 
     def __init__(self, first_column: int, options: ReadOptions) -> None:
-        self._first_column, self._chosen = first_column, options.columns
+        self._first_column, self._options = first_column, options
         self._ignored = [name.casefold().split() for name in options.ignored_columns]
         # The item fields that each column may hold. Empty until a header row has been seen.
         self.fields: dict[int, set[str]] = {}
@@ -118,7 +118,7 @@ class _Lines:
             self._header_attempts -= 1
             names = {at: each for at, each in enumerate(row) if each and isinstance(each, str)}
             found = {at: fields for at, name in names.items() if (fields := self._fields_of(name))}
-            exact = fields_in([*names.values()], self._chosen)
+            exact = fields_in([*names.values()], self._options.columns)
             is_header = "price" in exact and exact & {"id", "title"}
             if is_header or len(found) > len(self.fields):
                 self.fields, self._header_row = found, number
@@ -129,31 +129,33 @@ class _Lines:
     def _fields_of(self, name: str) -> set[str]:
         if name.casefold().split() in self._ignored:
             return set()
-        if fields := fields_in([name], self._chosen):
+        if fields := fields_in([name], self._options.columns):
             return fields
         if is_money(name):
             return {"price"}
         return {"stock"} if LOCAL_STOCK.fullmatch(words_of(name)) else set()
 
-    def shared_stock(self, merged: list[script.Merged]) -> str:
+    def problems(self, merged: list[script.Merged]) -> Iterator[str]:
         shared = [
             f"{_column_name(at)}{top + 1}:{_column_name(at)}{bottom + 1}"
             for top, bottom, at in merged
             if top >= self._header_row
             and {"stock", "capacity"}.intersection(self.fields.get(at - self._first_column, ()))
         ]
-        advice = "give each row its own number, or share a room through a column `uses`"
-        cause = f"each row would get the whole stock of the merged cells {_some(shared)}; {advice}"
-        return cause if shared else ""
-
-    def warnings(self) -> Iterator[str]:
-        if self._errors:
-            yield f"formulas without a result are read as text: {_some(self._errors)}"
-        if self._ambiguous:
+        if shared and self._options.stock is None:
+            yield (
+                f"each row would get the whole stock of the merged cells {_some(shared)}; give each"
+                " row its own number, or share a room through a column `uses`"
+            )
+        if self._ambiguous and self._options.price_decimals and not self._options.decimal_mark:
             yield (
                 "prices that are stored as text may have a decimal mark or a thousands separator:"
-                f" {_some(self._ambiguous)} (see --decimal-mark)"
+                f" {_some(self._ambiguous)}; enter them as numbers, or pass --decimal-mark"
             )
+
+    def warning(self) -> str:
+        cells = _some(self._errors)
+        return cells and f"formulas without a result are read as text: {cells}"
 
     def _cell(self, number: int, index: int, value: object) -> str:
         fields = self.fields.get(index, set())
