@@ -20,7 +20,7 @@ HOST: Final = "127.0.0.1"
 START_S: Final = 120.0
 NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
-# Debian's default settings, with the connection limits from docs/selling/nginx.md.
+# Debian's default settings, with the connection limits from docs/selling/real-sale.md.
 MAIN: Final = """daemon off; pid pid; error_log error.log; worker_processes auto;
 worker_rlimit_nofile 20000;
 events { worker_connections 8192; }

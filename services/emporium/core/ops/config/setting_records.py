@@ -533,8 +533,8 @@ class CatalogSettings(ReplicaSettings):
     items_options: str = _setting(
         replace(TEXT, allowed="a JSON object"),
         "",
-        "JSON object with the item file options strict, sheet, roundPrices and ignoreColumns, "
-        'such as {"strict": true}',
+        "JSON object with the item file options sheet, roundPrices and ignoreColumns, "
+        'such as {"ignoreColumns": ["Notes"]}',
         optional=True,
         default_text="none",
     )
