@@ -218,9 +218,7 @@ def settle(session: Session) -> tuple[Order | None, str]:
         raise StoreError(f"no order matches {session.id}; check KEY_SECRET and recent restores")
     # The store forgets rejections, so without this check a refunded payment could get seats later.
     if refunded < session.amount_total and order.state == "expired" and not order.replaced_by:
-        outcome = replace(order, order.lines, require_on_sale=True)
-        if isinstance(outcome, Refused) and outcome.reason == "feature_not_enabled":
-            outcome.unwrap()  # an unfinished upgrade is no reason for a refund
+        replace(order, order.lines)
         order = confirm(session)
     order, worth = (order, order.total) if order and order.state == "confirmed" else (None, 0)
     if paid > worth and not failed:
@@ -250,8 +248,8 @@ def pay_back(session: Session, amount: int, refunded: int) -> None:
     click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
 
 
-def replace(old: Order, lines: Iterable[Line], **conditions: bool) -> Order | Refused:
+def replace(old: Order, lines: Iterable[Line]) -> Order | Refused:
     """Exchange an order for a confirmed order with these lines, or change nothing."""
     names = {"replaces": old.number, "replaces_request_id": old.request_id}
     key = key_for(f"after {old.request_id}")
-    return decided(store.place_order(lines, request_id=key, **names, **conditions))
+    return decided(store.place_order(lines, request_id=key, **names))

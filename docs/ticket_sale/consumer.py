@@ -4,7 +4,7 @@ import argparse
 import os
 import sqlite3
 
-from emporium import NO_OWN_LIMIT, Client, CursorInvalidError, Event
+from emporium import Client, CursorInvalidError, Event
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS feed AS SELECT '' AS cursor;
@@ -17,8 +17,7 @@ ACTIVE = ("held", "confirmed")
 def apply(db: sqlite3.Connection, event: Event) -> None:
     """Apply one event."""
     if item := event.item:
-        stock = None if item.capacity == NO_OWN_LIMIT else item.stock
-        db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, stock))
+        db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, item.stock))
     if order := event.order:
         taken = (order.state in ACTIVE) - (event.previous_state in ACTIVE)
         for line in order.lines + order.used:

@@ -17,7 +17,7 @@ from emporium.client._keys import key_text, rejection
 from emporium.client._paths import path_to
 from emporium.client._redaction import without_keys
 from emporium.client._types import CartKeywords, EditKeywords, ItemKeywords, Reason
-from emporium.client.catalog import Availability, ReadItem, item_from, request_item
+from emporium.client.catalog import Availability, ReadItem, item_from, request_change, request_item
 from emporium.client.errors import (
     CursorInvalidError,
     ItemNotFoundError,
@@ -475,7 +475,7 @@ class Operations(Call):
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Add all items or none. Each is a dict of the item fields of `create_item`."""
-        return await self._write_batch("POST", items, request_id, deadline_s)
+        return await self._write_batch("POST", map(request_item, items), request_id, deadline_s)
 
     async def change_items(
         self,
@@ -484,8 +484,8 @@ class Operations(Call):
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Change all items or none. Each is a dict with `item` and the fields of `change` to
-        set. Omit the others, because None removes a rule such as `uses`."""
-        return await self._write_batch("PATCH", items, request_id, deadline_s)
+        set. None in place of a value that the item has, such as `uses`, is rejected."""
+        return await self._write_batch("PATCH", map(request_change, items), request_id, deadline_s)
 
     async def change(
         self,
@@ -515,7 +515,7 @@ class Operations(Call):
         if the outcome is unknown."""
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
         named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
-        body = request_item(fields | keywords(named, EDIT_ATTRIBUTES))
+        body = request_change(fields | keywords(named, EDIT_ATTRIBUTES))
         path = path_to("/v1/items/{}", item)
         return await self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
 
@@ -526,7 +526,7 @@ class Operations(Call):
         request_id: str | UUID,
         deadline_s: float | None,
     ) -> list[ReadItem]:
-        body = {"items": [request_item(each) for each in items]}
+        body = {"items": list(items)}
         written = await self._write(
             method, "/v1/items", body, "the batch of items", request_id, deadline_s
         )

@@ -1,16 +1,18 @@
 """Items as the client sends and returns them."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import Unavailability
 from emporium.client.errors import StoreError
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import (
     EXTENDED_SHOWN_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
+    REMOVALS,
     SHOWN_ITEM_ATTRIBUTES,
     is_room,
 )
@@ -24,14 +26,14 @@ class ReadItem:
     units, and `occupied` counts the held and confirmed units of a `capacity`. `cached` is true if
     the response came from a cache. `is_room` is true if it has a capacity and no `uses`.
 
-    A ticket without an own limit has the capacity `emporium.NO_OWN_LIMIT`, and its `stock` has no
-    meaning; use `Client.availability`. Set that capacity to remove an own limit."""
+    A ticket without an own limit has None for `stock` and `capacity`; use `Client.availability`.
+    To remove an own limit, change the capacity to `emporium.NO_OWN_LIMIT`."""
 
     item: str
     title: str
     topic: str
     price: int
-    stock: int
+    stock: int | None
     commit_index: int
     cached: bool
     held: int = 0
@@ -71,13 +73,15 @@ class Availability:
 
 def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
     """Build a `ReadItem` from an item's JSON object. Raises StoreError."""
+    if fields.get("capacity") == NO_OWN_LIMIT:  # from a frontend of 0.7.0
+        fields = {**fields, "stock": None, "capacity": None}
     try:
         return ReadItem(
             str(fields["item"]),
             str(fields["title"]),
             str(fields["topic"]),
             int(fields["price"]),
-            int(fields["stock"]),
+            None if fields["stock"] is None and "capacity" in fields else int(fields["stock"]),
             int(fields.get("commit_index", -1)),
             cached,
             int(fields.get("held", 0)),
@@ -87,6 +91,30 @@ def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
         raise StoreError(f"invalid item in the response {fields}: {error}") from error
 
 
+def stock_of(item: ReadItem) -> int:
+    """The stock that the catalog stores, which is a number even without an own limit."""
+    return max(NO_OWN_LIMIT - (item.occupied or 0), 0) if item.stock is None else item.stock
+
+
+def with_numbers(item: ReadItem) -> ReadItem:
+    """The item with the stock and the capacity that the catalog stores."""
+    if item.stock is None:
+        return replace(item, stock=stock_of(item), capacity=NO_OWN_LIMIT)
+    return item
+
+
 def request_item(fields: Mapping[str, Any]) -> dict[str, Any]:
     """Convert an item's fields to JSON values for a request, where "no limit" is null, not 0."""
     return sent(fields, ITEM_ATTRIBUTES)
+
+
+def request_change(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Like `request_item`, for a change. An empty value removes the item's value, but None stays
+    null, which does not."""
+    nulls = {name: None for name, value in fields.items() if value is None}
+    return with_removals(request_item(fields)) | nulls
+
+
+def with_removals(values: Mapping[str, Any]) -> dict[str, Any]:
+    """The change that gives an item these values, in which None means that it has none."""
+    return {name: REMOVALS.get(name) if x is None else x for name, x in values.items()}

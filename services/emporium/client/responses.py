@@ -33,7 +33,7 @@ REJECTIONS: Final = {
 """The problem types that are a final outcome for an idempotency key, with their HTTP statuses."""
 
 Shape = Mapping[str, type]
-ITEM: Final[Shape] = {"item": str, "title": str, "topic": str, "price": int, "stock": int}
+ITEM: Final[Shape] = {"item": str, "title": str, "topic": str, "price": int}
 ORDER: Final[Shape] = {
     "number": int,
     "request_id": str,

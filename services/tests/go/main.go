@@ -38,14 +38,7 @@ func create(client *ClientWithResponses, item, fields string) int {
 func change(client *ClientWithResponses, item, fields string) int {
 	var body ItemChange
 	fill(&body, fields)
-	var response *ChangeItemResponse
-	var err error
-	if body == (ItemChange{}) { // the struct cannot hold the null of a removal
-		response, err = client.ChangeItemWithBodyWithResponse(
-			context.Background(), item, nil, "application/json", strings.NewReader(fields))
-	} else {
-		response, err = client.ChangeItemWithResponse(context.Background(), item, nil, body)
-	}
+	response, err := client.ChangeItemWithResponse(context.Background(), item, nil, body)
 	check(err)
 	return response.StatusCode()
 }

@@ -9,7 +9,7 @@ const keyed = () => ({ header: { "Idempotency-Key": crypto.randomUUID() } });
 export async function createItems(): Promise<Schemas["Item"][]> {
   const hall = { item: "hall", price: 0, stock: 2000 };
   const one = await shop.POST("/v1/items", { body: hall });
-  one.data?.stock satisfies number | undefined;
+  one.data?.stock satisfies number | null | undefined;
   // @ts-expect-error: an item needs an id
   await shop.POST("/v1/items", { body: { price: 1, stock: 1 } });
   const { data: preview } = await shop.POST("/v1/item-preview", { body: { create: [{ item: "hall", capacity: 9 }] } });
@@ -81,7 +81,7 @@ export async function follow(after: string): Promise<void> {
         break;
       case "item.created":
       case "item.changed":
-        event.item.stock satisfies number;
+        event.item.stock satisfies number | null;
         // @ts-expect-error: an item's event has no order
         event.order.number;
         break;

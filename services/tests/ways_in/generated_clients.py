@@ -10,6 +10,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from emporium.client.catalog import with_removals
 from tests.ways_in.matrix import CHANGES, ITEMS, NotWrittenError, Way
 
 TESTS = Path(__file__).parents[1]
@@ -45,7 +46,7 @@ class _GeneratedClient(Way):
         self._send("create", item, fields)
 
     def change(self, item, name, value):
-        self._send("change", item, {name: value})
+        self._send("change", item, with_removals({name: value}))
 
 
 class GoClient(_GeneratedClient):
@@ -70,7 +71,7 @@ class TypeScriptClient(_GeneratedClient):
         super().__init__(store, directory)
         for name in ("node_modules", "package.json"):
             (directory / name).symlink_to(installed / name)
-        bodies = [("ItemChange", {name: value}) for _, name, value in CHANGES]
+        bodies = [("ItemChange", with_removals({name: value})) for _, name, value in CHANGES]
         bodies += [("NewItem", {"item": name, **fields}) for name, fields in ITEMS.items()]
         checks = [f'({json.dumps(body)}) satisfies Schemas["{name}"];\n' for name, body in bodies]
         source = (TESTS / "typescript/client.ts").read_text()

@@ -113,8 +113,9 @@ class Matrix:
             name, value = "title", SAMPLES["title"][1]
         way.change(item, name, value)
         expected[item][name] = value
-        if name == "capacity" and value is not None:
-            expected[item]["stock"] = value  # the stock follows from the capacity
+        if name == "capacity" and value is not None:  # the stock follows from the capacity
+            units = None if value == NO_OWN_LIMIT else value
+            expected[item] |= {"stock": units, "capacity": units}
         after = _catalog(manager)
         assert after.pop(item) == expected.pop(item)
         assert after == expected

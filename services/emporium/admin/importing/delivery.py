@@ -21,6 +21,7 @@ from emporium.admin.importing.store_items import StoreItems, has_capacity, judge
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client, RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.contracts.rules.limits import QUANTITY_LIMIT
@@ -67,14 +68,16 @@ class Delivery:
                 causes[line] = unknown.cause(name, item.title, advice)
             elif has_capacity(before):
                 causes[line] = f"{name} has a capacity; see `emporium restock {name} {units}`"
-            elif units > (space := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
+            elif units > (
+                space := min(QUANTITY_LIMIT, MOST_STOCK - stock_of(before) - before.held)
+            ):
                 causes[line] = f"{name} can get at most {space:,} units, not {units:,}"
             elif "stock" not in source.given:
                 plan.warnings["the row has no quantity"].append(line)
             elif name in writes:
                 plan.warnings["the item has several rows, which are all added"].append(line)
             elif units:
-                writes[name] = ItemWrite(name, {"stock": before.stock + units}, before)
+                writes[name] = ItemWrite(name, {"stock": stock_of(before) + units}, before)
         reject(file, causes, skip_invalid=self._skip_invalid)
         plan.writes = self._pending([*writes.values()]) if writes else []
         plan.changes = [each.request() for each in plan.writes]
@@ -164,8 +167,8 @@ class Delivery:
         # the current index instead.
         index, planned = result.commit_index, write.before.commit_index if write.before else 0
         if planned < index <= self._client.lookup(write.item).commit_index:
-            before = replace(result, stock=result.stock - self._units[write.item])
-            self.written.append(ItemWrite(write.item, {"stock": result.stock}, before))
+            before = replace(result, stock=stock_of(result) - self._units[write.item])
+            self.written.append(ItemWrite(write.item, {"stock": stock_of(result)}, before))
         else:
             self.repeated.append(write.item)
 

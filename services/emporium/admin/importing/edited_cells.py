@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from emporium.admin.importing.converted_ids import ConvertedIds
 from emporium.admin.importing.store_items import Supply, Version, Versions, has_capacity
-from emporium.client.catalog import ReadItem
+from emporium.client.catalog import ReadItem, stock_of
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
@@ -151,7 +151,7 @@ class Edits:
         """Add an edited stock to `values`, or return a message that explains why it conflicts with
         the store. Holds are temporary, so only sales, refunds and restocks conflict."""
         item, new = version.item, row.edited["stock"]
-        added, unsold = new - record.stock, item.stock + item.held
+        added, unsold = new - record.stock, stock_of(item) + item.held
         if row.edited.get("capacity") is not None:
             self.warnings["the edited capacity overrides the edited stock"].append(row.line)
         elif has_capacity(item) or not record.had("capacity", None):
@@ -162,9 +162,9 @@ class Edits:
             values["stock"] = new  # `plan_import` drops this value, and counts it in `stock_kept`
             self.warnings["stock was edited, but is kept without --set-stock"].append(row.line)
         elif (version.supply, unsold) == (record.supply, record.stock + record.held):
-            if item.stock + added < 0:
+            if stock_of(item) + added < 0:
                 return f"stock was edited to {new:,}, but {item.held:,} units are held now"
-            values["stock"] = item.stock + added
+            values["stock"] = stock_of(item) + added
         elif item.stock != new:
             return (
                 f"stock was edited from {record.stock:,} to {new:,}, but the item has had sales or"
@@ -194,7 +194,7 @@ def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
     if not row.record or "stock" in row.edited or has_capacity(item):
         return False
     if (units := supply(item)) is None:
-        return item.stock + item.held != row.record.stock + row.record.held
+        return stock_of(item) + item.held != row.record.stock + row.record.held
     return units != row.record.supply
 
 

@@ -22,7 +22,6 @@ from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.client.catalog import ReadItem
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
-from emporium.core.contracts.preview.prediction import DEDUCT
 from emporium.core.contracts.rules.attribute_kinds import json_values
 from emporium.core.contracts.rules.attributes import (
     EARLIER_SALES_LEVEL,
@@ -33,7 +32,7 @@ from emporium.core.contracts.rules.attributes import (
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.shop_limits import MAX_ITEMS
-from emporium.core.contracts.rules.supply_rules import limit_problem
+from emporium.core.contracts.rules.supply_rules import DEDUCT, limit_problem, starts_deducting
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
@@ -60,7 +59,6 @@ def plan_import(
     stored: Mapping[str, ReadItem],
     *,
     set_stock: bool,
-    deduct: bool = False,
     versions: Versions | None = None,
     supply: Supply = lambda _: None,
     skip_invalid: bool = False,
@@ -137,8 +135,8 @@ def plan_import(
     _check_rules(file, plan, stored)
     plan.sized = {name for name, each in stored.items() if has_capacity(each)}
     plan.sized.update(each.item for each in plan.writes if "capacity" in each.values)
-    if deduct:
-        _add_deductions(plan, stored)
+    if level >= EARLIER_SALES_LEVEL:
+        _add_deductions(plan, stored, {*_gifts(file, ids)})
     _check_level(plan, level)
     # An export's record proves that no sale lies between its stock and the edit.
     plan.changes = [
@@ -176,17 +174,24 @@ def _check_level(plan: ImportPlan, level: int) -> None:
             )
 
 
-def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
-    """Enable `deduct_earlier_sales` on each item with a stock that the file's items use."""
+def _gifts(file: ItemFile, ids: list[str]) -> Iterator[str]:
+    """The items whose row turns `deduct_earlier_sales` off."""
+    for name, item, source in zip(ids, file.items, file.sources, strict=True):
+        if DEDUCT in source.given and not item_values(item)[DEDUCT]:
+            yield name
+
+
+def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem], gifts: set[str]) -> None:
+    """Set `deduct_earlier_sales` where the store would choose it, which it cannot do for a write
+    with a revision."""
     written = {each.item: each.values for each in plan.writes}
-    for name in plan.lines:
-        former = stored[name].uses if name in stored else None
-        for used in {*(written.get(name, {}).get("uses", former) or ())} - plan.sized:
-            before = stored.get(used)
-            if not written.get(used, {}).get(DEDUCT, before and before.deduct_earlier_sales):
-                if used not in written:
-                    plan.writes.append(ItemWrite(used, written.setdefault(used, {}), before))
-                written[used][DEDUCT] = True
+    if not any(values.get("uses") for values in written.values()):
+        return
+    before = {name: fields_in(each) for name, each in stored.items()}
+    for used in starts_deducting(before, [each.request() for each in plan.writes]):
+        if used not in written:
+            plan.writes.append(ItemWrite(used, written.setdefault(used, {}), stored[used]))
+        written[used][DEDUCT] = used not in gifts or used not in stored
 
 
 def _check_seats(

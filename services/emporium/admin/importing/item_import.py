@@ -16,6 +16,7 @@ from emporium.admin.importing.import_plan import plan_import
 from emporium.admin.importing.store_items import StoreItems, level_of
 from emporium.admin.importing.write_order import Step, steps_of
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
+from emporium.client.catalog import stock_of, with_removals
 from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
@@ -38,13 +39,10 @@ class ItemImport:
         file: ItemFile,
         *,
         set_stock: bool = False,
-        deduct: bool = False,
         skip_invalid: bool = False,
     ) -> None:
         self._client = client
-        self._plan = partial(
-            plan_import, file, set_stock=set_stock, deduct=deduct, skip_invalid=skip_invalid
-        )
+        self._plan = partial(plan_import, file, set_stock=set_stock, skip_invalid=skip_invalid)
         self._batch_items = MAX_BATCH_ITEMS
         self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
         self.written: list[ItemWrite] = []
@@ -83,7 +81,7 @@ class ItemImport:
             elif write.item in plan.revisions and write.item not in plan.counted | former.counted:
                 writes += [fresh[write.item]] if write.item in fresh else []
                 revisions[write.item] = plan.revisions[write.item]
-            elif now and now.stock + write.request().get("restock", 0) < 0:
+            elif now and stock_of(now) + write.request().get("restock", 0) < 0:
                 writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))
             else:
                 writes.append(write)
@@ -117,8 +115,10 @@ class ItemImport:
         for request in requests:
             if revision := revisions.get(request["item"]):
                 request["if_revision"] = revision
-        send = self._client.change_items if batch[0].before else self._client.create_items
-        send(requests)
+        if batch[0].before:
+            self._client.change_items(map(with_removals, requests))
+        else:
+            self._client.create_items(requests)
 
 
 def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:

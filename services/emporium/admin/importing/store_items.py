@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
-from emporium.client.catalog import ReadItem, item_from
+from emporium.client.catalog import ReadItem, item_from, stock_of, with_numbers
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.preview.prediction import Fields, Item
@@ -42,7 +42,7 @@ class Version(NamedTuple):
     @property
     def supply(self) -> int:
         """The item's supply, which sales and cancellations do not change."""
-        return supply_of(self.item.stock, self.ordered, deducted(self.item))
+        return supply_of(stock_of(self.item), self.ordered, deducted(self.item))
 
 
 Versions = Callable[[list[str]], Mapping[str, Version]]
@@ -51,7 +51,8 @@ Supply = Callable[[ReadItem], int | None]
 
 
 class StoreItems:
-    """Reads from a store. `on_read` reports the progress of `versions`. Raises StoreError."""
+    """Reads items from a store, `with_numbers`. `on_read` reports the progress of `versions`.
+    Raises StoreError."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -59,7 +60,7 @@ class StoreItems:
 
     def all(self) -> dict[str, ReadItem]:
         """Every item of the store, by id."""
-        return {each.item: each for each in self._client.items()}
+        return {each.item: with_numbers(each) for each in self._client.items()}
 
     def related(self, change: Fields) -> dict[str, ReadItem]:
         """At least the items that a preview of this change needs. Its own item need not exist."""
@@ -70,7 +71,7 @@ class StoreItems:
                 found = self._client.get(path_to("/v1/items/{}", name))
                 if found.get("status") != HTTPStatus.NOT_FOUND:
                     require_field(found, "stock", f"cannot read item {name}")
-                    items[name] = item_from(found)
+                    items[name] = _item(found)
                     look_up(items[name].uses or ())
 
         look_up({change["item"], *(change.get("uses") or ())})
@@ -83,7 +84,7 @@ class StoreItems:
     def _users(self, names: list[str]) -> Iterator[ReadItem]:
         for page in self._pages("/v1/items", uses=",".join(names)):
             require_field(page, "items", "cannot list the related items")
-            yield from map(item_from, page["items"])
+            yield from map(_item, page["items"])
 
     def _pages(self, route: str, deadline_s: float | None = None, **query: object) -> Iterator[Any]:
         page = self._client.get(path_to(route, **query), deadline_s)
@@ -109,11 +110,15 @@ class StoreItems:
         """The versions of these items, by id."""
         found = {}
         for entry in sales_of(self._client, names):
-            item = item_from(entry["item"])
+            item = _item(entry["item"])
             figures = entry["revision"] or "", entry.get("occupied", 0), entry["taken"]
             found[item.item] = Version(item, entry["sold"] + item.held, *figures)
             self.on_read(len(found), len(names))
         return found
+
+
+def _item(document: Fields) -> ReadItem:
+    return with_numbers(item_from(document))
 
 
 def judged(
@@ -142,7 +147,7 @@ def judged(
     items = {x: Item(fields_in(stored[x])) for x in sorted(with_used(users) | names) if x in stored}
     for name in counted:
         if supply and (units := supply(stored[name])) is not None:
-            ordered = max(0, units - stored[name].stock - deducted(stored[name]))
+            ordered = max(0, units - stock_of(stored[name]) - deducted(stored[name]))
             items[name] = Item(items[name].fields, ordered)
     for name, each in versions(exact if supply else [*{*exact, *counted}]).items():
         items[name] = Item(fields_in(each.item), each.ordered, each.taken, each.occupied)
@@ -169,7 +174,9 @@ def as_file_items(stored: Mapping[str, ReadItem]) -> list[InitialItem]:
 
     def converted(x: ReadItem) -> InitialItem:
         rules = ItemAttributes(capacity=x.capacity, uses=tuple((x.uses or {}).items()))
-        return InitialItem(x.item, x.stock, x.price, x.topic, x.title, x.on_sale, attributes=rules)
+        return InitialItem(
+            x.item, stock_of(x), x.price, x.topic, x.title, x.on_sale, attributes=rules
+        )
 
     return [*map(converted, stored.values())]
 

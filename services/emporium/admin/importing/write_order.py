@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from emporium.admin.importing.writes import ItemWrite
 from emporium.core.contracts.rules.shop_limits import MAX_EDITED_ITEMS
+from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.local.errors import LocalError
 
 Step = list[ItemWrite]
@@ -43,7 +44,9 @@ def _moves(updates: Sequence[ItemWrite], sized: Collection[str]) -> Iterator[Ste
                 neighbors[used].append(each.item)
                 neighbors[each.item].append(used)
     seen = set()
-    for room in sorted(sized):
+    # In another batch, the change of `uses` would turn on the deduction that a write turns off.
+    gifts = (each.item for each in updates if each.values.get(DEDUCT) is False)
+    for room in sorted({*sized, *gifts}):
         step, pending = [], [room]
         while pending:
             if (name := pending.pop()) not in seen:

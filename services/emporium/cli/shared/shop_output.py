@@ -7,7 +7,7 @@ from typing import Any
 
 from emporium.cli.shared.attribute_options import default_texts, set_texts, texts_of
 from emporium.cli.shared.console import Console
-from emporium.client.catalog import ReadItem
+from emporium.client.catalog import ReadItem, with_numbers
 from emporium.client.orders import CONFIRMED, Order, order_from
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
@@ -44,7 +44,7 @@ def print_items(
 
 def _values(item: ReadItem | InitialItem) -> dict[str, Any]:
     return (
-        json_values(item, SHOWN_ITEM_ATTRIBUTES)
+        json_values(with_numbers(item), SHOWN_ITEM_ATTRIBUTES)
         if isinstance(item, ReadItem)
         else item_values(item)
     )

@@ -328,7 +328,11 @@ class ShopModel:
         times, seen = (event.at, event.at), quantities(order.used)
         options = self._possible_uses(cart, decided, times)
         uses = max(options, key=lambda each: _used_units(order.lines, each) == seen)
-        for rejection in self._order_rejections(cart, order.side, decided, times, uses):
+        # Earlier releases and feature levels accept a late payment for items that are off sale.
+        rejections = self._order_rejections(
+            cart, order.side, decided, times, uses, checks_late=False
+        )
+        for rejection in rejections:
             if before >= self.legacy or rejection.reason == UNKNOWN_ITEM:
                 raise IllegalEventError(f"the order should have got {rejection}")
         old = self.orders.get(order.replaces, before)
@@ -415,7 +419,10 @@ class ShopModel:
         position: int,
         times: tuple[float, float],
         uses: _Uses,
+        *,
+        checks_late: bool = True,
     ) -> Iterator[Rejection]:
+        """With `checks_late`, the successor of an expired hold needs `on_sale`."""
         old = self.orders.get(order_attributes(cart).replaces, position)
         if order_attributes(cart).replaces and (rejection := self._irreplaceable(cart, old)):
             yield rejection
@@ -426,11 +433,13 @@ class ShopModel:
         ordered = quantities(cart.lines)
         needed = ordered + _used_units(cart.lines, uses)
         customer = cart.customer or (old.customer if old else "")
+        has_lapsed = old and old.state in (HELD, EXPIRED) and old.expires_at <= times[1]
+        needs_on_sale = order_attributes(cart).require_on_sale or (checks_late and has_lapsed)
         for index, line in enumerate(cart.lines):
             if (item := self.items.get(line.item, position)) is None:
                 yield Rejection(UNKNOWN_ITEM, index)
                 continue
-            if order_attributes(cart).require_on_sale and not item.on_sale:
+            if needs_on_sale and not item.on_sale:
                 yield Rejection(shop.NOT_ON_SALE, index)
             for why, value in _offer_problems(item, line.price, ordered[line.item], old, times):
                 yield Rejection(why, index, value)

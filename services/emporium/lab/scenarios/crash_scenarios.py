@@ -4,6 +4,7 @@ Each replica records its operations in an activity log. The scenarios compare th
 logs, which are files of the expected lines (see `golden.py`).
 """
 
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import MemberStatus
@@ -32,7 +33,7 @@ def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golde
     )
     if expected == COPIES:
         golden.compare(context, number, marks, words={})
-    after = store.lookup_book(BOOK).stock
+    after = stock_of(store.lookup_book(BOOK))
     context.check("a lookup shows the sales", after == before - bought, f"{before} → {after}")
     check_stock_everywhere(context, store, BOOK, after)
     store.close()
@@ -49,7 +50,7 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     """Kill one catalog replica. Check that purchases and lookups still work, and that the other
     replicas' activity logs match the golden logs of scenario `number`."""
     context.wait_equal("catalog")
-    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
     marks = golden.without(golden.mark(context), victim.name)
     killed = now_ns()
     context.cluster.kill(victim.name)
@@ -75,7 +76,7 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     the replica by itself. In that case it may have missed fewer sales, and may have logged them
     before `golden.mark` sets the starting point of the comparison.
     """
-    stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
+    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
     marks = golden.mark(context, before.name)
     started = context.cluster.start(before.name)
     (after,) = context.wait_healthy(before.name)

@@ -3,6 +3,7 @@
 import threading
 from collections import Counter
 
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client, Event, Order
 from emporium.client.orders import SELL
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
@@ -45,7 +46,7 @@ class FeedConsumer:
             self.violations.append(f"event {event.id} is repeated")
         self.ids.add(event.id)
         if item := event.item:
-            self.stock[item.item], self.held[item.item] = item.stock, item.held
+            self.stock[item.item], self.held[item.item] = stock_of(item), item.held
         if event.order:
             self._apply_order(event.order, event.previous_state)
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from emporium.admin.inspect.findings import Finding
 from emporium.client._types import OrderState
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Order, ReadItem
 from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK
 from emporium.core.contracts.messages.events import CONFIRMED, EXPIRED
@@ -65,7 +66,7 @@ def check_feed(
     consumer: FeedConsumer, items: Sequence[ReadItem], orders: Sequence[Order]
 ) -> list[Finding]:
     """Compare the consumer's state with all items and orders of the store."""
-    stock = {item.item: (item.stock, item.held) for item in items}
+    stock = {item.item: (stock_of(item), item.held) for item in items}
     rebuilt = {item: (units, consumer.held[item]) for item, units in consumer.stock.items()}
     states = {order.number: order.state for order in orders}
     differences = [

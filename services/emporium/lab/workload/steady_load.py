@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client, Recorded, Refused, StoreError
 from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.latencies import LatencySummary
@@ -140,7 +141,7 @@ class SteadyLoad:
         """Read a random item, and restock it if needed. Returns it, or None if the read failed."""
         item = rng.choice(self._items)
         try:
-            stock = reader.lookup(item).stock
+            stock = stock_of(reader.lookup(item))
         except StoreError:
             self._engine.record(failed_reads=1)
             return None

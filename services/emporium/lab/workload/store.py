@@ -18,6 +18,7 @@ from emporium.client import connection_errors, responses
 from emporium.client._calls import DEADLINE_S, Call
 from emporium.client._operations import Operations, ReadLevel, run
 from emporium.client._paths import path_to
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client, ReadItem, Recorded, Refused, StoreError
 from emporium.client.orders import BUY, READ
 from emporium.client.outcomes import PurchaseOutcome
@@ -140,7 +141,7 @@ class Store(Client):
                     invoked=self._invoked,
                     returned=history.now_ns(),
                     outcome=OK,
-                    stock=read.stock,
+                    stock=stock_of(read),
                     commit_index=read.commit_index,
                     cached=read.cached,
                     response=response,

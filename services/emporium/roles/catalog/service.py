@@ -19,6 +19,7 @@ from itertools import chain
 from typing import Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.core.contracts.messages import shop_requests as shop
@@ -69,7 +70,8 @@ from emporium.core.contracts.messages.reports import (
     ReadOccupancy,
 )
 from emporium.core.contracts.rules import limits, shop_limits
-from emporium.core.contracts.rules.extended import released_type
+from emporium.core.contracts.rules.attributes import OCCUPANCY_LEVEL
+from emporium.core.contracts.rules.extended import order_attributes, released_type
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
 from emporium.core.contracts.rules.plain_purchases import as_cart
 from emporium.core.node.bugs import prefetch_safely
@@ -99,6 +101,7 @@ from emporium.roles.catalog.idempotency.refusals import COST_BYTES
 from emporium.roles.catalog.items.cache_keys import merged
 from emporium.roles.catalog.items.figures import figures_of
 from emporium.roles.catalog.items.item import Item
+from emporium.roles.catalog.items.pending_edits import PendingEdits
 from emporium.roles.catalog.items.restocker import Restocker, RestockPlan
 from emporium.roles.catalog.orders.expirer import Expirer
 from emporium.roles.catalog.orders.order_batcher import OrderBatcher
@@ -192,6 +195,7 @@ class CatalogService(HasReaders):
         # The serial numbers of the newest proposal, the newest applied proposal, and the newest
         # proposal that changes which cache keys an order invalidates.
         self._proposed = self._applied = self._keys_changed = 0
+        self._edits = PendingEdits()
         self._handlers: dict[type, Handler] = {
             ChangeItem: self._change_or_forward,
             ForwardChange: self._forwarded_change,
@@ -367,6 +371,10 @@ class CatalogService(HasReaders):
             return not_leader(context)
         command = shop.OrderCommand(submitted, self._stamp(context))
         if isinstance(request, shop.PlaceOrder):
+            if order_attributes(request).replaces and self.state.level >= OCCUPANCY_LEVEL:
+                stamp = command.stamp + self.state.clock_shift
+                request = self.state.ordering.rule.completed(request, stamp)
+                command = replace(command, submitted=replace(submitted, request=request))
             return self._queue_new_order(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
         # Cache entries are invalidated during replication only if the changed items are known in
@@ -473,12 +481,22 @@ class CatalogService(HasReaders):
     def _commit_items(self, context: Context, write: ItemWrite) -> Steps:
         if known := self._known(context, write):
             return known
-        if isinstance(write, shop.EditItems) and any(
-            each.topic is not None or "uses" in getattr(each, "names", ()) for each in write.items
-        ):
-            self._keys_changed = self._proposed + 1
+        if isinstance(write, shop.EditItems):
+            if rejected := self._loses_limit(context, write):
+                return rejected
+            self._edits.add(write, context.epoch, self._proposed + 1)
+            if any(x.topic is not None or "uses" in getattr(x, "names", ()) for x in write.items):
+                self._keys_changed = self._proposed + 1
         command = shop.ItemCommand(write, self._stamp(context))
         return (yield from self._commit(context, command, write.request_id))
+
+    def _loses_limit(
+        self, context: Context, write: ChangeItem | shop.EditItems
+    ) -> HeldReply | None:
+        """The response to an edit after which nothing might limit an item, and otherwise None."""
+        self._edits.forget(context.epoch, self._applied)
+        found = self._edits.rejection(self.state.inventory, write)
+        return None if found is None else HeldReply(found, context.applied)
 
     def _needs_limits(self) -> bool:
         """Whether to propose `LimitRejections`, which sets the size limits of the rejection tables.
@@ -525,7 +543,9 @@ class CatalogService(HasReaders):
         problem = limits.change_problem(change)
         if problem is not None:
             return HeldReply(problem)
-        return self._known(context, change) or self._commit(
+        if reply := self._known(context, change) or self._loses_limit(context, change):
+            return reply
+        return self._commit(
             *(context, Change(change, self._stamp(context)), change.request_id),
             self.state.copies_of(change.item),
         )

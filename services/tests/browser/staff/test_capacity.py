@@ -173,8 +173,9 @@ def test_a_hall_with_a_stock_converts_after_the_upgrade(browser: Browser, tmp_pa
             assert shop.get("v1/items/annex")["status"] == 404
             page.on("dialog", lambda leaving: leaving.accept())
             move(page, shop, "vip", "hall")
-            warns(page, "seats_missing", "17")
+            says(page, '[data-effect="occupancy"]', "17")
             agree(page)
+            shop.write("PATCH", "v1/items/hall", {"deduct_earlier_sales": False})
             follow(page, "Cluster")
             says(page, card("hall"), "17")
             says(page, "#promises", "0 oversold")

@@ -22,7 +22,6 @@ from tests.browser.staff.staff import (
     follow,
     inspect,
     press,
-    warns,
 )
 from tests.browser.staff.test_staff import new_item, order, signed_in
 from tests.support.waiting import eventually
@@ -141,7 +140,7 @@ def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: Runnin
         page.route("**/v1/sales*", downgrade)
         enter(page, **{"units-1": 3})
         press(page, "Save changes")
-        warns(page, "seats_missing", "34 ")
+        says(page, '[data-effect="occupancy"]', "34 ")
         with page.expect_request(lambda each: each.method == "PATCH") as sent:
             agree(page)
         assert sent.value.post_data_json == {"uses": {hall: 3}}

@@ -83,7 +83,7 @@ def test_the_last_row_needs_an_own_limit(browser: Browser, store: RunningStore) 
         enter(page, capacity=3)
         agree(page)
         figures_are(page, Own="3")
-        assert saved(page) == {"uses": None, "if_revision": ANY}
+        assert saved(page) == {"uses": {}, "if_revision": ANY}
 
 
 def test_a_large_catalog_is_searched(browser: Browser, store: RunningStore) -> None:

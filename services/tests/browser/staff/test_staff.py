@@ -183,8 +183,8 @@ def test_a_form_keeps_what_others_have_changed(browser: Browser, store: RunningS
             agree(page)
         assert sent.value.post_data_json == {
             "title": "Mine",
-            "limit_per_customer": None,
-            "uses": None,
+            "limit_per_customer": 0,
+            "uses": {},
             "if_revision": ANY,
         }
         figures_are(page, Remaining="11")

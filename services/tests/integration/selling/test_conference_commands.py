@@ -92,8 +92,8 @@ def test_an_import_succeeds_wherever_its_batches_end(
 
 
 @pytest.mark.parametrize("command", ["edit-item", "import"])
-def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, command):
-    """Sold and held units count, and the offer can be taken later."""
+def test_a_late_uses_deducts_earlier_sales_once(run, root, command):
+    """Sold and held units count. `--deduct` is accepted, and changes nothing."""
     room, ticket = f"{command}-room", f"{command}-ticket"
     for item, price in ((room, 0), (ticket, 1)):
         run("add-item", item, f"--price={price}", "--stock=400")
@@ -101,10 +101,8 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, comm
     run("buy", f"{ticket}:37", "--hold=600")
     (root / "late").write_text(f"sku,uses\n{ticket},{room}:1\n")
     words = [str(root / "late")] if command == "import" else [ticket, f"--uses={room}:1"]
-    assert re.search(f" 137 .*{room}.*--capacity", run(command, *words).err)
-    assert " 137 " in run("items", "--search", room).out
-    for _ in range(2):
-        run(command, *words, "--deduct")
+    for options in ((), ("--deduct",)):
+        run(command, *words, *options)
         (item,) = json.loads(run("items", "--search", room, "--json").out)
         assert (item["stock"], item["uncounted_units"], item["deducted_units"]) == (263, None, 137)
 
@@ -143,7 +141,7 @@ def test_no_import_returns_deducted_seats(run, root):
         ("sku,stock,deduct_earlier_sales\nattic,113,false", 1),
     ):
         (root / "seats").write_text(text)
-        run("import", root / "seats", "--set-stock", "--deduct", code=code)
+        run("import", root / "seats", "--set-stock", code=code)
         assert json.loads(run("items", "--search=attic", "--json").out)[0]["stock"] == 113
     assert re.search(" 87 .*attic", run("edit-item", "course", "--uses=").err)
 
@@ -166,8 +164,8 @@ def test_the_advice_after_a_swap_of_stages_leads_to_the_right_seats(run):
         run("add-item", stage, "--price=0", f"--stock={seats}")
         run("add-item", band, "--price=1", "--stock=500", f"--uses={stage}:1")
         order = json.loads(run("buy", f"{band}:{guests}", "--json").out)["number"]
-    assert re.search(" 40 .*small", run("edit-item", "rock", "--uses=big:1", "--deduct").err)
-    message = run("edit-item", "jazz", "--uses=small:1", "--deduct").err
+    assert re.search(" 40 .*small", run("edit-item", "rock", "--uses=big:1").err)
+    message = run("edit-item", "jazz", "--uses=small:1").err
     assert "--capacity" in run("restock", "small", "40").err
     follow(run, message, {"big": 100, "small": 40})
     assert available(run, "jazz", "rock") == [30, 60]

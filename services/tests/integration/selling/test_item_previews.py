@@ -10,6 +10,7 @@ import pytest
 
 from emporium.admin.importing.item_import import ItemImport
 from emporium.cli.shared import item_changes
+from emporium.client.catalog import with_numbers, with_removals
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
@@ -99,7 +100,7 @@ def random_change(chance, items):
     if item.item in TICKETS:
         values["uses"] = [each or None for each in uses if each or item.capacity != NO_OWN_LIMIT]
         values["capacity"] += [NO_OWN_LIMIT] * bool(item.uses)
-    fields.append(chance.choice([name for name in [*values][4:] if values[name]]))
+    fields.append(chance.choice([name for name in [*values][4:] if values[name]] or ["price"]))
     change = {name: chance.choice(values[name]) for name in fields[chance.random() < 0.6 :]}
     change = {name: value for name, value in change.items() if value != getattr(item, name)}
     return {"item": item.item, **change} if change else random_change(chance, items)
@@ -140,22 +141,23 @@ def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
         hold = chance.choice((None, 86_400))
         for desk in desks:
             desk.client.place_order(cart, hold_seconds=hold)
-        before = {each.item: each for each in route.client.items()}
+        before = {each.item: with_numbers(each) for each in route.client.items()}
         change = random_change(chance, before)
         name, is_new = change["item"], change["item"] not in before
         if "stock" in change and not is_new and before[name].held:
             continue  # a file's count includes the held units
-        body = {"create" if is_new else "change": [change]}
+        sent = [change if is_new else with_removals(change)]
+        body = {"create" if is_new else "change": sent}
         preview = route.request("POST", "/v1/item-preview", body).json
-        assert {each.item: each for each in route.client.items()} == before
-        assert route.request("POST" if is_new else "PATCH", "/v1/items", {"items": [change]}).json
+        assert {each.item: with_numbers(each) for each in route.client.items()} == before
+        assert route.request("POST" if is_new else "PATCH", "/v1/items", {"items": sent}).json
         effects = sorted((each["harmful"], each["text"]) for each in preview["effects"])
         assert by_command(command, change, is_new) == effects, change
         assert by_file(file, change, is_new) == preview, change
         seen.update(each["kind"] for each in preview["effects"])
         for desk in desks:
-            item = desk.client.lookup(name)
-            [values] = [each["values"] for each in preview["changes"]]
+            item = with_numbers(desk.client.lookup(name))
+            [values] = [each["values"] for each in preview["changes"] if each["item"] == name]
             assert {x: getattr(item, x) for x in values} == {x: values[x]["new"] for x in values}
             for each in desk.client.availability([*preview["available"]]):
                 if each.reason in (None, "out_of_stock"):
@@ -209,7 +211,7 @@ def test_a_harmful_edit_needs_consent(desk, command, kind, monkeypatch):
     [
         "edit-item hall --capacity 15",
         "edit-item jazz --price 12 --title Jazz --limit-per-customer 2",
-        "edit-item jazz --uses hall --uses lunch:2 --deduct",
+        "edit-item jazz --uses hall --uses lunch:2",
         "edit-item jazz --no-on-sale",
         "edit-item rock --capacity unlimited",
         "edit-item rock --stock 5",
@@ -283,6 +285,7 @@ def test_sales_do_not_stop_a_count(desk):
     """It is written as a difference, also for an item that earlier orders need."""
     desk.client.buy("rock", 5)
     desk.client.change("rock", uses={"hall": 1, "lunch": 1})
+    desk.client.change("lunch", deduct_earlier_sales=False)
     with desk.terminal("yes", lambda: desk.client.buy("mug", 4)):
         desk.load("id,stock\nlunch,40\nmug,9")
     assert desk.available("lunch", "mug") == [40, 5]
@@ -352,11 +355,10 @@ def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
     assert desk.request("PATCH", "/v1/items", batch).json["field"] == "items[1].restock"
 
 
-def test_the_advice_for_an_added_lunch_keeps_it_goods(desk):
-    """Its deliveries then work, and need no warning."""
+def test_an_added_lunch_stays_goods(desk):
+    """Its deliveries work, and need no warning."""
     desk.client.buy("jazz", 5)
-    warning = desk.run("edit-item", "jazz", "--uses=hall lunch", "--yes").err
-    desk.run(*re.search("`emporium (.*)`", warning)[1].split())
+    desk.run("edit-item", "jazz", "--uses=hall lunch")
     assert "warning" not in desk.load("id,qty\nlunch,10", "--add-stock")
     assert desk.available("lunch") == [35]
 
@@ -389,9 +391,7 @@ def test_a_copied_event_warns_of_the_leftover_stock(desk):
     assert desk.available("rock2", "jazz2") == [5, 20]
 
 
-@pytest.mark.parametrize(
-    "change", [{"uses": None}, {"uses": {}}, {"capacity": None}, {"uses": None, "capacity": None}]
-)
+@pytest.mark.parametrize("change", [{"uses": {}}, {"capacity": ""}, {"uses": {}, "capacity": ""}])
 def test_no_edit_leaves_a_ticket_without_any_limit(desk, change):
     """It would sell hundreds of millions."""
     for method, path, body in (

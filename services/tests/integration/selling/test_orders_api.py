@@ -101,9 +101,10 @@ def test_changes_reach_cached_reads_and_search(api):
     assert api(200, f"GET items?topic={topic}")["items"] == []
     a, b = api.item(limit_per_customer=2), api.item(topic=topic)
     assert api(200, f"GET items/{a}") == api(200, f"GET items/{a}")
-    change = {"title": "Größe L", "topic": topic, "stock": 9, "limit_per_customer": None}
-    includes(api(200, f"PATCH items/{a}", change), **change)
-    includes(api(200, f"GET items/{a}"), **change)
+    change = {"title": "Größe L", "topic": topic, "stock": 9, "limit_per_customer": 0}
+    changed = change | {"limit_per_customer": None}
+    includes(api(200, f"PATCH items/{a}", change), **changed)
+    includes(api(200, f"GET items/{a}"), **changed)
     assert [each["item"] for each in api(200, f"GET items?topic={topic}")["items"]] == [a, b]
     includes(api(200, f"GET items?q={topic.upper()}&limit=1"), next=a)
     includes(api(200, f"GET items?q={topic}&after={a}")["items"][0], item=b)
@@ -230,7 +231,7 @@ def test_used_items_appear_in_the_feed_and_in_rejections_but_not_in_orders(api):
         event = next(e for e in feed if e.order and e.order.number == order["number"])
     assert (event.order.lines, event.order.used) == (((ticket, 2, 100),), ((hall, 2, 0),))
     assert (event.order.item, event.order.quantity, event.order.total) == (ticket, 2, 200)
-    includes(api(200, f"PATCH items/{ticket}", {"uses": None}), uses="absent")
+    includes(api(200, f"PATCH items/{ticket}", {"uses": {}}), uses="absent")
 
 
 @pytest.mark.parametrize(

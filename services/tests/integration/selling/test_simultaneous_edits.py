@@ -3,6 +3,9 @@
 import pytest
 
 from emporium import NO_OWN_LIMIT
+from emporium.core.contracts.messages.failures import OutcomeUnknown
+from emporium.core.contracts.messages.shop_requests import EditItems, ItemEdit
+from emporium.core.contracts.rules.extended import batch_of, editing
 from emporium.roles.catalog.items import item_writes
 from emporium.roles.frontend.api.routes import items
 from tests.integration.selling import test_item_previews
@@ -10,7 +13,8 @@ from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.staff_desk import Desk
 
 new_desk, desk = test_item_previews.new_desk, test_item_previews.desk
-NO_ROOM, UNLIMITED, AS_STOCK = {"uses": None}, {"capacity": NO_OWN_LIMIT}, {"capacity": None}
+NO_ROOM, UNLIMITED, AS_STOCK = {"uses": {}}, {"capacity": NO_OWN_LIMIT}, {"capacity": ""}
+RESTOCK = {"restock": 1}
 ROUTES = pytest.mark.parametrize("is_batch", [False, True])
 
 
@@ -41,7 +45,11 @@ def before_the_write(monkeypatch, action):
 
 @ROUTES
 @pytest.mark.parametrize(
-    ("first", "second"), [(NO_ROOM, UNLIMITED), (UNLIMITED, NO_ROOM), (UNLIMITED, AS_STOCK)]
+    ("first", "second"),
+    [
+        (NO_ROOM, UNLIMITED),
+        *((UNLIMITED, each) for each in (NO_ROOM, AS_STOCK, RESTOCK, NO_ROOM | RESTOCK)),
+    ],
 )
 def test_the_later_of_two_edits_is_rejected(desk, monkeypatch, first, second, is_batch):
     """Both were checked against the same item. Nothing of its batch is written."""
@@ -49,6 +57,26 @@ def test_the_later_of_two_edits_is_rejected(desk, monkeypatch, first, second, is
     response = edit(desk, second, is_batch)
     assert (response.status_code, response.json["reason"]) == (409, "item_changed")
     assert (desk.available("folk"), desk.client.lookup("mug").price) == ([8], 500)
+
+
+def request(key, restock=None, **values):
+    """A change of `folk`, as the catalog receives it."""
+    return batch_of(EditItems(key, (editing(ItemEdit("folk", restock=restock), values),)))
+
+
+def test_an_edit_that_is_not_applied_yet_stops_the_second(desk):
+    """Both reach the leader before either is committed."""
+    shop = desk.wired.shop
+    edits = request("first", restock=1, uses=()), request("second", capacity=NO_OWN_LIMIT)
+    assert shop.race(*edits, to=shop.catalog)[1].reason == "item_changed"
+    assert desk.available("folk") == [9]
+
+
+def test_a_retry_is_not_rejected_while_its_first_attempt_may_apply(desk):
+    """The edit between the two attempts makes the restock invalid."""
+    shop, first = desk.wired.shop, request("first", restock=1, uses=(("hall", 1),))
+    replies = shop.race(first, request("second", capacity=NO_OWN_LIMIT), first, to=shop.catalog)
+    assert replies[2] == OutcomeUnknown("first")
 
 
 @ROUTES
@@ -66,8 +94,8 @@ def test_orders_do_not_stop_an_edit(desk, monkeypatch, change, is_batch):
     assert desk.available("folk") == [6]
 
 
-@pytest.mark.parametrize("change", [{"restock": 1}, {"capacity": 5}, {"uses": {"hall": 1}}])
-def test_other_edits_need_no_revision(desk, monkeypatch, change):
+@pytest.mark.parametrize("change", [RESTOCK, NO_ROOM, {"capacity": 5}, {"uses": {"hall": 1}}])
+def test_a_change_of_the_price_stops_no_edit(desk, monkeypatch, change):
     """A colleague changes the price at the same time."""
     before_the_write(monkeypatch, lambda: desk.client.change("folk", price=100))
     assert edit(desk, change, is_batch=False).status_code == 200
@@ -75,16 +103,15 @@ def test_other_edits_need_no_revision(desk, monkeypatch, change):
 
 @ROUTES
 @pytest.mark.parametrize("change", [NO_ROOM, UNLIMITED, AS_STOCK])
-def test_a_retry_succeeds_and_writes_nothing(desk, change, is_batch):
-    """Also after a later edit, which it must not undo."""
+def test_a_retry_gets_the_first_response_and_writes_nothing(desk, change, is_batch):
+    """Also after a later edit, which it must not undo, and after which it may be invalid."""
     first = edit(desk, change, is_batch)
     again = edit(desk, change, is_batch)
     assert (first.status_code, again.status_code, again.json) == (200, 200, first.json)
     assert again.headers["Idempotency-Key"] == first.headers["Idempotency-Key"]
-    desk.client.change("folk", uses={"hall": 1}, capacity=3)
-    assert edit(desk, change, is_batch).status_code == 200
-    folk = desk.client.lookup("folk")
-    assert (folk.uses, folk.capacity) == ({"hall": 1}, 3)
+    desk.client.change("folk", uses={"hall": 1}, capacity=NO_OWN_LIMIT)
+    assert edit(desk, change, is_batch).json == first.json
+    assert desk.available("folk") == [20]
 
 
 def test_a_key_of_another_request_is_still_rejected(desk):
@@ -117,7 +144,7 @@ def test_a_batch_of_several_ledger_rows_can_be_retried(desk, monkeypatch):
 
 @pytest.mark.parametrize("level", [5, 6])
 def test_a_store_without_capacities_still_removes_uses(tmp_path, run, monkeypatch, level):
-    """It gets no revision, which level 5 would reject."""
+    """A retry succeeds too."""
     desk = Desk(tmp_path / "file.csv", run, monkeypatch, level)
     with desk.client as store:
         store.create_item("hall", price=0, stock=9)

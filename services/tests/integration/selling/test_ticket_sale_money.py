@@ -2,7 +2,6 @@
 
 import pytest
 
-from emporium import Client, Refused
 from emporium.testing import TemporaryStore
 from tests.support.processes.ticket_shop import TicketShop, tickets
 
@@ -90,18 +89,6 @@ def test_a_late_payment_for_a_closed_item_is_refunded(emporium_store, store, sho
     run(shop, "reconcile")
     assert (tickets(store, "ended"), shop.refunds(ended)) == ({"early": 1}, [])
     assert (tickets(store, "closed"), shop.refunds(closed)) == ({}, [59800])
-
-
-def test_a_store_below_level_7_causes_no_refund(emporium_store, store, shop, monkeypatch):
-    """The late payment waits until the store can check that its items are on sale."""
-    shop.start()
-    late = shop.pay(shop.checkout("ada", early=1))
-    emporium_store.expire_hold(store.orders()[0].number)
-    with monkeypatch.context() as patch:
-        patch.setattr(Client, "place_order", lambda *_, **__: Refused("", "feature_not_enabled"))
-        run(shop, "reconcile", status=1)
-    run(shop, "reconcile")
-    assert (tickets(store, "ada"), shop.refunds(late)) == ({"early": 1}, [])
 
 
 @pytest.mark.acceptance

@@ -220,7 +220,7 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
     with running(root := tmp_path / "store") as send:
         call = partial(level_3.call, send)
         call("PATCH /v1/items/hall", 409, {"capacity": 70})
-        call("PATCH /v1/items/hall", body={"capacity": None, "title": "Hall"})
+        call("PATCH /v1/items/hall", body={"capacity": "", "title": "Hall"})
         assert "--capacity" in run(root, "upgrade", "finalize", "--wait", "30")
         uses = {each["item"]: each.get("uses", {}) for each in call("GET /v1/items")["items"]}
         live = [n for n in call("GET /v1/orders")["orders"] if n["state"] in ("held", "confirmed")]

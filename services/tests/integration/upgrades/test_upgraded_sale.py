@@ -140,7 +140,7 @@ def deduct_earlier_sales(store, shop, staff):
     hold = shop.checkout("undecided", vip=2)
     for _ in range(MOST_ORDERS):  # holds that fill the first page of the CSV file
         store.cancel(store.place_order({"rehearsal": 1}, hold_seconds=600).number)
-    staff("edit-item", "vip", "--uses", "hall:1", "--deduct")
+    staff("edit-item", "vip", "--uses", "hall:1")
     hall = store.get("/v1/items/hall")
     assert (hall["stock"], hall["deducted_units"]) == (4, 12)
     shop.deliver_until_accepted(shop.event_of(shop.pay(hold, "pay_by_debit", "debit_fails")))

@@ -15,6 +15,7 @@ from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands
 from emporium.cli.shared.temporary_store import add_output
 from emporium.cli.status import table
+from emporium.client.catalog import stock_of
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import MemberStatus
@@ -101,9 +102,9 @@ def _buy_a_book(console: Console, context: ScenarioContext) -> None:
     store = context.store()
     try:
         store.get_at(f"{context.cluster.frontends()[0]}/search?topic={TOPIC.replace(' ', '%20')}")
-        before = store.lookup_book(BOOK).stock
+        before = stock_of(store.lookup_book(BOOK))
         store.buy_book(BOOK)
-        after = store.lookup_book(BOOK).stock
+        after = stock_of(store.lookup_book(BOOK))
     finally:
         store.close()
     for line in context.log.lines():

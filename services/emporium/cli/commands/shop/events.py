@@ -15,7 +15,6 @@ from emporium.cli.shared.options import Commands
 from emporium.cli.shared.shop_output import order_document
 from emporium.client._calls import LOGGER
 from emporium.client.http_client import CursorInvalidError, Event
-from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import (
     EXTENDED_SHOWN_ITEM_ATTRIBUTES,
     ORDER_ATTRIBUTES,
@@ -102,7 +101,7 @@ def _as_text(event: Event, decimals: int) -> str:
     elif item := event.item:
         price = format_price(item.price, decimals)
         parts = [f"item {item.item}", f"price {price}"]
-        parts += [] if item.capacity == NO_OWN_LIMIT else [f"stock {item.stock}"]
+        parts += [] if item.stock is None else [f"stock {item.stock}"]
         parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
         parts += map(" ".join, set_texts(item, EXTENDED_SHOWN_ITEM_ATTRIBUTES).items())
         parts += [item.title] if item.on_sale else ["not on sale", item.title]

@@ -23,8 +23,8 @@ from emporium.cli.shared.console import Console
 from emporium.cli.shared.item_files import add_item_options, read_item_file
 from emporium.cli.shared.options import Commands, add_json
 from emporium.client.http_client import Client, RejectedError, StoreError
-from emporium.core.contracts.preview.prediction import DEDUCT
 from emporium.core.contracts.preview.records import Preview
+from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import CommandLineError, LocalError
 
@@ -71,11 +71,7 @@ def register(commands: Commands) -> None:
         action="store_true",
         help="confirm the changes (default: ask; a script fails only if they are harmful)",
     )
-    parser.add_argument(
-        "--deduct",
-        action="store_true",
-        help="deduct earlier sales from the stock of the items that the file's items use",
-    )
+    parser.add_argument("--deduct", action="store_true", help=argparse.SUPPRESS)  # the default
     add_item_options(parser)
     parser.add_argument(
         "--topic",
@@ -146,9 +142,9 @@ def _check_delivery_options(arguments: argparse.Namespace) -> None:
     if not arguments.add_stock:
         if arguments.delivery:
             raise CommandLineError("--delivery needs --add-stock")
-    elif arguments.deduct or {*dict(arguments.column)} - {"id", "title", "stock"}:
+    elif {*dict(arguments.column)} - {"id", "title", "stock"}:
         raise CommandLineError(
-            "--add-stock changes only the stock", "omit --deduct, and --column for other fields"
+            "--add-stock changes only the stock", "omit --column for other fields"
         )
     elif arguments.skip_invalid and not arguments.delivery:
         raise CommandLineError(
@@ -160,15 +156,13 @@ def _check_delivery_options(arguments: argparse.Namespace) -> None:
 def _job(
     arguments: argparse.Namespace, store: Client, file: ItemFile, status: Console
 ) -> ItemImport | Delivery:
-    skips, deduct = arguments.skip_invalid, arguments.deduct
+    skips = arguments.skip_invalid
     if arguments.add_stock:
         job: ItemImport | Delivery = Delivery(
             store, file, arguments.delivery or "", skip_invalid=skips
         )
     else:
-        job = ItemImport(
-            store, file, set_stock=arguments.set_stock, deduct=deduct, skip_invalid=skips
-        )
+        job = ItemImport(store, file, set_stock=arguments.set_stock, skip_invalid=skips)
     job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} items")
     return job
 

@@ -10,10 +10,9 @@ from typing import Any, Final
 
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS, is_room
-from emporium.core.contracts.rules.supply_rules import with_defaults
+from emporium.core.contracts.rules.supply_rules import DEDUCT, starts_deducting, with_defaults
 
 Fields = Mapping[str, Any]
-DEDUCT: Final = "deduct_earlier_sales"
 DEFAULTS: Final = {
     "title": None,
     "topic": "",
@@ -84,8 +83,8 @@ class Prediction:
         self.moved: Counter[str] = Counter()
         self._lacking: Counter[str] = Counter()
         self.kept: Counter[str] = Counter()
-        for change in changes:
-            self._write(change["item"], change)
+        for name, change in _with_deductions(items, changes).items():
+            self._write(name, change)
         self.written = dict(self.after)  # before the store recounts the stock
         self.resupplied = self._resupplied()
         for name in self.resupplied:
@@ -155,6 +154,16 @@ class Prediction:
             if self.sets(name, "uses"):
                 names += self.after[name].uses + self.before.get(name, self.after[name]).uses
         return [name for name in dict.fromkeys(names) if name in self.after]
+
+
+def _with_deductions(items: Mapping[str, Item], changes: Iterable[Fields]) -> dict[str, Fields]:
+    """The changes by item, including the defaults of `starts_deducting`."""
+    by_item = {each["item"]: each for each in changes}
+    if any(each.taken is not None for each in items.values()):  # from feature level 6 on
+        before = {name: each.fields for name, each in items.items()}
+        for name in starts_deducting(before, [*by_item.values()]):
+            by_item[name] = {**by_item.get(name, {"item": name}), DEDUCT: True}
+    return by_item
 
 
 def available(items: Mapping[str, Item], name: str) -> int:

@@ -7,7 +7,6 @@ from msgspec import Struct, field
 Kind = Literal[
     "seats_lost",
     "seats_resold",
-    "seats_missing",
     "seats_kept",
     "units_resold",
     "overfull",

@@ -4,10 +4,11 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from emporium.core.contracts.preview.prediction import DEDUCT, Item, Prediction
+from emporium.core.contracts.preview.prediction import Item, Prediction
 from emporium.core.contracts.preview.records import Effect
 from emporium.core.contracts.preview.titles import mention, mentions
 from emporium.core.contracts.rules.attribute_kinds import time_text
+from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.core.contracts.rules.text import listed
 
 _UNLIMITED: Final = "emporium edit-item {} --capacity unlimited"
@@ -176,11 +177,10 @@ def _is_goods(item: Item) -> bool:
 def _remedy(name: str, item: Item) -> tuple[str, str]:
     """The advice and the command for a used item with a stock. A capacity suits only a room,
     because the sold parts of a bundle have left the store."""
-    deduct = "" if item[DEDUCT] else f"emporium edit-item {name} --deduct-earlier-sales"
     advice = (
         f"; if {mention(name)} is a room, give it a capacity that counts all its seats, sold or not"
     )
-    return advice, deduct if _is_goods(item) else f"emporium edit-item {name} --capacity N"
+    return advice, "" if _is_goods(item) else f"emporium edit-item {name} --capacity N"
 
 
 def _earlier_sales(result: Prediction, name: str) -> Iterator[Effect]:
@@ -192,20 +192,24 @@ def _earlier_sales(result: Prediction, name: str) -> Iterator[Effect]:
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {label}, which can be sold again"
         yield Effect("seats_lost", [name], text, harmful=True)
-    elif lacking := new.count("uncounted_units") + deducted:
-        excess = new.count("uncounted_units") - new.count("stock")
-        text = f"earlier orders have not taken {lacking:,} of the units of {label} that they need"
-        text += f", which is {excess:,} more than its stock" if excess > 0 else ""
-        text += "; the store deducts them" if new[DEDUCT] else "; unless deducted, they sell again"
-        harmful = new.count("uncounted_units") > 0
-        yield Effect("seats_missing", [name], text + advice, harmful, command)
+    elif (lacking := new.count("uncounted_units")) > old.count("uncounted_units"):
+        text = f"earlier orders lack {lacking:,} of the units of {label} that they need"
+        if new[DEDUCT]:
+            text += "; it sells nothing until it is restocked"
+            yield Effect("overfull", [name], text + advice, harmful=True, command=command)
+        else:  # a request that sets the field to false means that
+            text += f"; {DEDUCT} is off, so its stock does not cover them"
+            deduct = f"emporium edit-item {name} --deduct-earlier-sales"
+            yield Effect("units_resold", [name], text, not result.sets(name, DEDUCT), deduct)
+    elif deducted:
+        text = f"the store deducts {deducted:,} of the units of {label} for earlier orders"
+        yield Effect("occupancy", [name], text, harmful=False)
     if kept := result.kept[name]:
         text = (
             f"earlier orders still occupy {kept:,} of the units of {label} that they no longer"
             f" need; do not restock those, because a refund returns them too{advice}"
         )
-        remedy = "" if _is_goods(new) else command
-        yield Effect("seats_kept", [name], text, harmful=True, command=remedy)
+        yield Effect("seats_kept", [name], text, harmful=True, command=command)
 
 
 def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:

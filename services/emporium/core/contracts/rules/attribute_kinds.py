@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import astuple, dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import cache, lru_cache
-from typing import Annotated, Any, Final, get_args, get_origin
+from typing import Annotated, Any, Final, Literal, get_args, get_origin
 
 import msgspec
 from msgspec import Meta, Struct
@@ -40,6 +40,10 @@ class Kind(ABC):
     empty: Any = None
     """The stored value that is null in JSON, if there is one. It must also be the attribute's
     default."""
+    removal: Any = None
+    """The JSON value with which a change removes the attribute, if it can be removed."""
+    change_type: Any = None
+    """Replaces `json_type` in a change, if that type does not allow `removal`."""
     metavar = ""
     """Names the value of a command-line option. Without it, the option is a switch."""
     hint = ""
@@ -91,6 +95,8 @@ class _Switch(_Flag):
 
 class _Count(Kind):
     json_type = Annotated[int, Meta(ge=1, le=MAX_COUNT)]
+    change_type: Any = Annotated[int, Meta(ge=0, le=MAX_COUNT)]
+    removal: int | str = 0
     empty: int | None = 0
     metavar, hint = "N", "; 0 for no limit"
 
@@ -107,7 +113,11 @@ class _Total(_Count):
 
 class _Size(_Count):
     json_type = Annotated[int, Meta(ge=0, le=MAX_COUNT)]
-    empty, sparse = None, True
+    change_type = Annotated[
+        json_type | Literal[""],
+        Meta(extra={"rule": f'must be an integer from 0 to {MAX_COUNT}, or "" to remove it'}),
+    ]
+    empty, removal, sparse = None, "", True
     hint = "; `unlimited` for no own limit, or empty to turn the free units into a stock"
 
     def parse(self, text: str) -> int | None:
@@ -169,7 +179,14 @@ class TimeKind(Kind):
     json_type = Annotated[
         str, Meta(extra_json_schema={"format": "date-time"}, extra={"rule": _rule})
     ]
-    empty, metavar, sparse = 0, "TIME", True
+    change_type = Annotated[
+        str,
+        Meta(
+            extra_json_schema={"anyOf": [{"format": "date-time"}, {"maxLength": 0}]},
+            extra={"rule": _rule},
+        ),
+    ]
+    empty, removal, metavar, sparse = 0, "", "TIME", True
     hint = ", such as 2030-05-04T10:00:00+02:00; empty for none"
 
     def to_json(self, value: int) -> str | None:
@@ -215,6 +232,7 @@ class _Uses(Kind):
         dict[_Id, _Units],
         Meta(max_length=MAX_USES, extra={"rule": f"must be an object of {_limits}"}),
     ]
+    removal: Any = {}  # noqa: RUF012 - never modified
     empty, metavar, sparse = (), "ITEM:UNITS", True
     hint = ', such as "hall lunch:2"; empty for none'
 

@@ -90,7 +90,11 @@ class OrderAttributes(Attributes, frozen=True):
     used: tuple[tuple[int, int, int], ...] = ()  # only in the ledger: see `used_items.py`
     require_on_sale: Annotated[
         Switch,
-        About("whether the lines that a replacement keeps need `on_sale`", level=7, shown=False),
+        About(
+            "whether the lines that a replacement keeps need `on_sale`, as after a hold's expiry",
+            level=7,
+            shown=False,
+        ),
     ] = False
     keep_deadline: Annotated[
         Switch,
@@ -105,6 +109,8 @@ ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
 """The attributes that an operator sets. EDIT_ATTRIBUTES adds an edit's precondition
 (`if_revision`), and SHOWN_ITEM_ATTRIBUTES adds the counts that the store maintains."""
 ITEM_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
+REMOVALS: Final = {name: x.removal for name, x in ITEM_KINDS.items() if x.removal is not None}
+"""The attributes that a change can remove, with the JSON value that removes each."""
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
 EXTENDED_ITEM_ATTRIBUTES: Final = extended_only(ITEM_ATTRIBUTES)

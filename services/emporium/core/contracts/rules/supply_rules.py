@@ -1,6 +1,6 @@
 """Checks that an item's units are set in exactly one way: by a stock, a capacity or its `uses`."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from emporium.core.contracts.messages.events import ItemState
@@ -10,6 +10,7 @@ from emporium.core.contracts.rules.attributes import is_room
 from emporium.core.contracts.rules.extended import attributes_of
 
 NOT_WITH_CAPACITY: Final = "cannot be combined with capacity"
+DEDUCT: Final = "deduct_earlier_sales"
 
 
 def supply_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
@@ -59,11 +60,26 @@ def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple
     return None
 
 
-def removes_limit(change: Mapping[str, Any]) -> bool:
-    """Whether a change without a `stock` removes one limit of a ticket, and so relies on the other
-    one."""
-    if "capacity" not in change:
-        return "uses" in change and not change["uses"]
-    return change["capacity"] is None or (
-        change["capacity"] == NO_OWN_LIMIT and "uses" not in change
+def starts_deducting(
+    items: Mapping[str, Mapping[str, Any]], changes: Sequence[Mapping[str, Any]]
+) -> list[str]:
+    """The items that get `deduct_earlier_sales` by default: those with a stock of which an existing
+    item will use more. The changes can set the field themselves, and an item that already has
+    uncounted units without it stays so. Both arguments are in the API's JSON form."""
+    by_item = {each["item"]: each for each in changes}
+
+    def needs_default(name: str) -> bool:
+        change = by_item.get(name, {})
+        after = {**items.get(name, {}), **change}
+        is_decided = name in items and DEDUCT in change
+        has_stock = bool(after) and after.get("capacity") is None and not after.get("uses")
+        return has_stock and not (is_decided or after.get(DEDUCT) or after.get("uncounted_units"))
+
+    gained = (
+        used
+        for name, change in by_item.items()
+        if name in items
+        for used, units in (change.get("uses") or {}).items()
+        if units > (items[name].get("uses") or {}).get(used, 0)
     )
+    return [*filter(needs_default, dict.fromkeys(gained))]

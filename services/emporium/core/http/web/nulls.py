@@ -1,7 +1,6 @@
 """Drops null fields from request bodies.
 
-Null is treated as absent, because many JSON encoders write unset fields that way. The exception
-is a change of an item, where null removes a rule: see `frontend/api/routes/unset_fields.py`.
+Null is treated as absent, because many JSON encoders write unset fields that way.
 """
 
 from collections.abc import Container, Mapping

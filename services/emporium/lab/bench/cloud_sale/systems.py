@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client
 from emporium.contracts.edition import SHOP
 from emporium.core.contracts.roles import GROUPS
@@ -121,7 +122,7 @@ def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
 
     wait_until(caught_up, CATCH_UP_S, "every replica has kept up with the sale")
     items = {name: client.lookup(name, deadline_s=TIMEOUT_S) for name in (HALL, TICKET)}
-    return {name: CAPACITY - item.stock - item.held for name, item in items.items()}
+    return {name: CAPACITY - stock_of(item) - item.held for name, item in items.items()}
 
 
 @contextmanager

@@ -16,6 +16,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Final, Protocol
 
+from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops import descriptors
@@ -118,7 +119,7 @@ class Sale:
         ticket, orders = client.lookup(TICKET, deadline_s=READ_S), client.orders(READ_S)
         elections = {role: now - self._epochs[role] for role, now in _epochs(self._shop).items()}
         bring_back(self._shop, self._leader)
-        return Stored(orders, ticket.stock, ticket.held, elections, _audit(client))
+        return Stored(orders, stock_of(ticket), ticket.held, elections, _audit(client))
 
 
 def _epochs(shop: LocalCluster) -> dict[str, int]:

@@ -55,13 +55,14 @@ class EventOrder(Struct):
 
 @with_fields(EXTENDED_SHOWN_ITEM_ATTRIBUTES, "response")
 class EventItem(Struct):
-    """An item as the event left it. `stock` and `held` are absolute values."""
+    """An item as the event left it. `stock` and `held` are absolute values. `stock` and
+    `capacity` are null if only `uses` limits the item."""
 
     item: str
     title: str
     topic: str
     price: Cents
-    stock: int
+    stock: int | None
     held: int
     on_sale: bool
     limit_per_customer: int | None

@@ -343,7 +343,7 @@ def test_replacing_an_expired_hold_keeps_its_price_but_rechecks_the_stock_and_cu
     shop.operate(edit("hall", limit_per_customer=2))
     shop.ask(cart(("early", 2), customer="ann", hold_seconds=5))
     shop.wait(6_000)
-    shop.operate(edit("early", price=500, on_sale=False))
+    shop.operate(edit("early", price=500))
     for number, (customer, reason) in enumerate(
         [("bob", "out_of_stock"), ("ann", "customer_limit")], 2
     ):

@@ -4,12 +4,19 @@ Attributes are the optional properties in `contracts/rules/attributes.py`, such 
 """
 
 from collections.abc import Callable, Iterable
-from typing import Annotated, Any, Literal, cast
+from typing import Annotated, Any, Final, Literal, cast
 
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
-from emporium.core.contracts.rules.attribute_kinds import EXTENDED_LEVEL, Attribute, declared
+from emporium.core.contracts.rules.attribute_kinds import (
+    EXTENDED_LEVEL,
+    NO_OWN_LIMIT,
+    Attribute,
+    declared,
+)
 from emporium.core.contracts.rules.extended import shown_attributes
+
+_NULL_WITHOUT_LIMIT: Final = ("stock", "capacity")
 
 
 def with_fields[S: Struct](
@@ -20,17 +27,18 @@ def with_fields[S: Struct](
     """A class decorator that appends an optional field for each attribute.
 
     `absent` selects the value of an omitted field. With "default" it is the attribute's default,
-    and with "unset" it is UNSET. "response" is like "default", but uses UNSET for the attributes
-    that responses omit instead of sending null (`kind.sparse`). `options` are passed to
-    `defstruct`.
+    and with "unset", which is for changes, it is UNSET. "response" is like "default", but uses
+    UNSET for the attributes that responses omit instead of sending null (`kind.sparse`). `options`
+    are passed to `defstruct`.
     """
 
     def field(each: Attribute) -> tuple[str, Any, Any]:
         if absent == "response" and each.kind.sparse:
-            return each.name, _type(each) | UnsetType, UNSET
-        nullable = _type(each) | None if each.kind.empty == each.default else _type(each)
+            shown = _type(each) | None if each.name in _NULL_WITHOUT_LIMIT else _type(each)
+            return each.name, shown | UnsetType, UNSET
         if absent == "unset":
-            return each.name, nullable | UnsetType, UNSET
+            return each.name, _type(each, each.kind.change_type) | UnsetType, UNSET
+        nullable = _type(each) | None if each.kind.empty == each.default else _type(each)
         return each.name, nullable, each.kind.to_json(each.default)
 
     def decorate(struct: type[S]) -> type[S]:
@@ -42,8 +50,8 @@ def with_fields[S: Struct](
     return decorate
 
 
-def _type(attribute: Attribute) -> Any:
-    value = attribute.kind.json_type
+def _type(attribute: Attribute, value: Any = None) -> Any:
+    value = value or attribute.kind.json_type
     if attribute.level >= EXTENDED_LEVEL:  # older attributes are described in the body's docstring
         value = Annotated[value, Meta(description=attribute.meaning)]
     return value
@@ -51,9 +59,13 @@ def _type(attribute: Attribute) -> Any:
 
 def filled[S: Struct](body: S, record: object) -> S:
     """Copy the attributes that were added in feature level 5 or later from `record` into `body`,
-    and return `body`. Only attributes that responses show are copied. Most records have none."""
+    and return `body`. Only attributes that responses show are copied. Most records have none.
+    An item without an own limit gets null for its stock and its capacity."""
     if (values := shown_attributes(record)) is not None:
         for each in declared(type(values)):
             if each.level >= EXTENDED_LEVEL and each.shown:
                 setattr(body, each.name, each.in_response(getattr(values, each.name)))
+        if getattr(values, "capacity", None) == NO_OWN_LIMIT:
+            for name in _NULL_WITHOUT_LIMIT:
+                setattr(body, name, None)
     return body

@@ -135,8 +135,8 @@ class Cancellation(Struct, forbid_unknown_fields=True):
 @with_fields(ITEM_ATTRIBUTES)
 class NewItem(Struct, forbid_unknown_fields=True):
     """An item to create, with its price in cents. It needs either a `stock` or a `capacity`, unless
-    it has `uses`: its capacity then defaults to 999000000, which means that it has no limit of its
-    own. An item with a capacity and without `uses` needs no price, and is then not on sale. The
+    it has `uses`: it then has no limit of its own, which a change sets as the capacity 999000000.
+    An item with a capacity and without `uses` needs no price, and is then not on sale. The
     title defaults to the id."""
 
     item: ItemId
@@ -156,8 +156,9 @@ class NewItems(Struct, forbid_unknown_fields=True):
 class ItemChange(Struct, forbid_unknown_fields=True):
     """New values for an item, with the price in cents. Either `restock` adds to the available stock
     (negative to reduce it) or `stock` replaces it. If the item has a capacity, `restock` changes
-    the capacity, and `stock` is rejected. Omit the fields that stay as they are, because null
-    removes `capacity`, `limit_per_customer`, `uses`, `sale_starts_at` or `sale_ends_at`."""
+    the capacity, and `stock` is rejected. To remove a value, set `uses` to `{}`,
+    `limit_per_customer` to 0, or `capacity` or a sale time to `""`. Null never removes a value: it
+    is rejected in those fields unless the item has none."""
 
     price: Price | UnsetType = UNSET
     restock: Annotated[int, Meta(ge=-QUANTITY_LIMIT, le=QUANTITY_LIMIT)] | UnsetType = UNSET

@@ -30,7 +30,7 @@ _WINDOW: Final = {"sale_starts_at": "start of the sale:", "sale_ends_at": "end o
 
 
 class _ItemChanged(errors.RequestError):
-    """The item no longer has the revision that the edit requires."""
+    """The item no longer has the revision or the limits that the edit relies on."""
 
     status = 409
     slug = "item-changed"
@@ -62,7 +62,7 @@ _PROBLEMS: Final = {
     shop.HOLD_LIMIT: _Problem(errors.HoldLimit, "the limit is {value} open holds", "limit"),
     shop.ITEM_EXISTS: _Problem(errors.ItemExists, "item {item} already exists"),
     shop.ITEM_LIMIT: _Problem(errors.ItemLimit, "the limit is {value} items per store", "limit"),
-    ITEM_CHANGED: _Problem(_ItemChanged, "item {item} has changed since that revision was read"),
+    ITEM_CHANGED: _Problem(_ItemChanged, "item {item} has just been changed; read it again"),
     UNKNOWN_ORDER: _Problem(
         errors.NotFound, "the order in `replaces` does not exist or has another idempotency key"
     ),

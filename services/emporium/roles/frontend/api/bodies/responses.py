@@ -27,13 +27,13 @@ Conclusion = Annotated[bool | None, Meta(description="null if the comparison was
 @with_fields(EXTENDED_SHOWN_ITEM_ATTRIBUTES, "response")
 class Item(Struct):
     """An item, as of the catalog's log index `commit_index`. `stock` can be bought now, and
-    excludes the `held` units."""
+    excludes the `held` units. It and `capacity` are null if only `uses` limits the item."""
 
     item: str
     title: str
     topic: str
     price: Cents
-    stock: Annotated[int, Meta(ge=0)]
+    stock: Annotated[int, Meta(ge=0)] | None
     commit_index: int
     held: Annotated[int, Meta(ge=0)]
     on_sale: bool

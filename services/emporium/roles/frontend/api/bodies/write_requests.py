@@ -21,6 +21,7 @@ from emporium.core.contracts.rules.attributes import (
     EDIT_ATTRIBUTES,
     EXTENDED_CART_ATTRIBUTES,
     ITEM_ATTRIBUTES,
+    REMOVALS,
 )
 from emporium.core.contracts.rules.extended import (
     batch_of,
@@ -48,6 +49,9 @@ _OWN_FIELDS: Final = ("item", "title", "topic", "price", "stock", "restock")
 _EXTENDED_FIELDS: Final = tuple(each.name for each in EXTENDED_CART_ATTRIBUTES)
 CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_EXTENDED_FIELDS)
 """An order request with any of these fields is a cart."""
+_HOW_TO_REMOVE: Final = (
+    'remove uses with {}, limit_per_customer with 0, and capacity or a sale time with ""'
+)
 
 
 def batch_document(limits: web.Limits, batch: str | tuple[str, ...], *known: str) -> Document:
@@ -109,6 +113,23 @@ def check_limit(before: Document, change: Document, prefix: str) -> None:
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
 
 
+def removable_nulls(change: Document) -> list[str]:
+    """The fields in `REMOVALS` that are null in a change, as it was sent."""
+    return [name for name in REMOVALS if change.get(name, UNSET) is None]
+
+
+def check_nulls(before: Document, change: Document, prefix: str) -> None:
+    """Reject a null in place of a value that the item has. It could be an unset field of the
+    sender's encoder or an intended removal, and either guess could oversell."""
+    for name in removable_nulls(change):
+        if before.get(name) is not None:
+            raise errors.BadRequest(
+                prefix + name,
+                f"{prefix}{name} is null, but item {before['item']} has a value; omit the field to"
+                f" keep it, or {_HOW_TO_REMOVE}",
+            )
+
+
 def json_of(write: ItemState | ItemEdit | ChangeItem) -> Document:
     """The fields that a new item or an edit sets, in the API's JSON form."""
     values = item_values(write) if isinstance(write, ItemState) else {}
@@ -164,7 +185,8 @@ def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
         names = ", ".join(
             n for n in validation.field_names(fields.ItemChange) if n != "if_revision"
         )
-        raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
+        rule = f"at least one of {names} is required, and null changes nothing; {_HOW_TO_REMOVE}"
+        raise errors.BadRequest(f"{prefix}price", rule)
     edit = editing(ItemEdit(item, **values), attributes)
     for name, rule in supply_problems(edit):
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
@@ -173,8 +195,10 @@ def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
 
 def _item_values(body: object, prefix: str) -> Document:
     try:
-        is_edit = isinstance(body, fields.ItemChange)
-        return json_values(body, EDIT_ATTRIBUTES if is_edit else ITEM_ATTRIBUTES)
+        if not isinstance(body, fields.ItemChange):
+            return json_values(body, ITEM_ATTRIBUTES)
+        removed = {name: None for name, x in REMOVALS.items() if getattr(body, name) == x}
+        return json_values(structs.replace(body, **removed), EDIT_ATTRIBUTES)
     except InvalidValueError as error:
         name, rule = error.args
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}") from None

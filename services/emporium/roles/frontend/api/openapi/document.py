@@ -384,7 +384,7 @@ def _schemas(sides: Sequence[str]) -> Document:
 
 
 def _omit_unset_fields(schema: Document) -> None:
-    """Make Go clients omit an unset field. By default they send null, which removes a rule."""
+    """Make Go clients omit an unset field. By default they send null, which may be rejected."""
     for name, field in schema["properties"].items():
         if name not in schema["required"]:
             field["x-omitempty"] = True
@@ -436,6 +436,10 @@ def _describe_defaults(schema: Document) -> None:
 def _allow_nulls(schema: Document) -> None:
     """Make optional fields nullable, because the routes treat null as absent."""
     for name, field in schema.get("properties", {}).items():
-        if name not in schema["required"] and isinstance(field["type"], str):
+        if name in schema["required"]:
+            continue
+        if "type" not in field:
+            field["anyOf"].append({"type": "null"})
+        elif isinstance(field["type"], str):
             field["type"] = [field["type"], "null"]
             field.get("enum", []).append(None)

@@ -11,13 +11,11 @@ from msgspec import Struct
 
 from emporium.core.contracts.messages.catalog_requests import (
     FindOutcome,
-    ItemFound,
     ItemList,
     NoOutcome,
     StockTaken,
     TakeRefused,
 )
-from emporium.core.contracts.messages.offers import ReadOffers
 from emporium.core.contracts.messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
 from emporium.core.contracts.preview.prediction import Item
 from emporium.core.contracts.preview.preview import affecting_users, preview
@@ -32,10 +30,9 @@ from emporium.core.ops import errors
 from emporium.core.replication.feature_levels import levels
 from emporium.roles.frontend.api.bodies import fields, write_requests
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
+from emporium.roles.frontend.api.routes.item_edits import item_fields, read_items
 from emporium.roles.frontend.api.routes.item_export import pages
-from emporium.roles.frontend.api.routes.items import shown
 from emporium.roles.frontend.api.routes.sales import read_figures
-from emporium.roles.frontend.api.routes.unset_fields import check_nulls
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing.permits import single_permit
 from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
@@ -69,14 +66,15 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         new = {each["item"] for each in created}
         used = {name for each in created + edits for name in each.get("uses") or ()}
         async with single_permit(reader.list_gate):
-            await check_nulls(dependencies, body.get("change", ()), is_batch=True)
-            if repeated := await _existing(reader, new, level):
+            if repeated := new & (await read_items(dependencies, new)).keys():
                 raise errors.BadRequest("item", f"item {min(repeated)} already exists")
             items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
             users = await _users(reader, affecting_users(items, created + edits))
             items |= await _read(dependencies, users - items.keys(), level)
         for at, change in enumerate(edits):
-            write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
+            before, prefix = {**items[change["item"]].fields}, f"items[{at}]."
+            write_requests.check_nulls(before, body["change"][at], prefix)
+            write_requests.check_limit(before, change, prefix)
         result = preview(items, created + edits, dependencies.clock.stamp_ms())
         return json_reply(result, 200, NO_STORE)
 
@@ -120,28 +118,11 @@ async def _read(
         for name, each in found.items():
             if isinstance(each, ItemFigures):
                 ordered = each.sold + each.view.held
-                items[name] = Item(shown(each.view), ordered, each.taken, occupied.get(name))
+                items[name] = Item(item_fields(each.view), ordered, each.taken, occupied.get(name))
             else:
-                item = Item(shown(each))
+                item = Item(item_fields(each))
                 items[name] = Item(item.fields, sold[name][0] + item["held"]) if sold else item
     return items
-
-
-async def _existing(reader: Reader, names: set[str], level: int) -> set[str]:
-    """Those of the `names` that the store has."""
-    found = set()
-    if level < ReadOffers.min_level:
-        for name in names:
-            read = (await reader.item_async(name)).answer
-            if read is not None and isinstance(read.value, ItemFound):
-                found.add(name)
-        return found
-    for page in pages(sorted(names)):
-        read = (await reader.offers_async(tuple(page))).answer
-        if read is None or not isinstance(read.value, ItemList):
-            raise errors.NotServing("the catalog returned no result")
-        found.update(each.item for each in read.value.items)
-    return found & names
 
 
 async def _users(reader: Reader, used: Iterable[str]) -> set[str]:

@@ -1,7 +1,6 @@
 """`/v1/items`: reads of items, and changes with the manage or operator token."""
 
 from flask import Blueprint, Response, request
-from msgspec import to_builtins
 
 from emporium.core.contracts.messages.catalog_requests import (
     MOST_STOCK,
@@ -36,9 +35,8 @@ from emporium.roles.frontend.api.bodies import fields, rejections, responses, wr
 from emporium.roles.frontend.api.bodies.read_responses import read_reply
 from emporium.roles.frontend.api.bodies.representations import item_of
 from emporium.roles.frontend.api.bodies.response_headers import write_headers
-from emporium.roles.frontend.api.routes import item_limits
+from emporium.roles.frontend.api.routes import item_edits
 from emporium.roles.frontend.api.routes.sales import ItemIds
-from emporium.roles.frontend.api.routes.unset_fields import check_nulls
 from emporium.roles.frontend.dependencies import FrontendDependencies
 
 FORM = "v1"
@@ -47,16 +45,10 @@ USES = validation.Parameter[str](
 )
 
 
-def shown(view: ItemView) -> dict[str, object]:
-    """The `/v1` representation of an item, with the price in cents."""
-    document: dict[str, object] = to_builtins(item_of(view))
-    return document
-
-
 def encoded(value: ItemFound | ItemList) -> bytes:
     """Encode an item or a page of items as a `/v1` response body."""
     if isinstance(value, ItemFound):
-        return documents.encode(shown(value.view))
+        return documents.encode(item_of(value.view))
     items = [item_of(view) for view in value.items]
     page = responses.ItemList(items, value.topic or None, value.commit_index, value.next or None)
     return documents.encode(page)
@@ -117,8 +109,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         started, key = clock.now_ms(), _authorized_key(limits)
         document = write_requests.batch_document(limits, "items", "items")
         changes = write_requests.item_changes(key, document)
-        run_blocking(check_nulls(dependencies, document["items"], is_batch=True))
-        items, headers = _edit(dependencies, changes, started, is_batch=True)
+        items, headers = _edit(dependencies, changes, document["items"], started, is_batch=True)
         return web.answer(responses.WrittenItems(items), 200, headers)
 
     @routes.patch("/v1/items/<item>")
@@ -126,8 +117,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         started, key = clock.now_ms(), _authorized_key(limits)
         body = web.json_body(*validation.field_names(fields.ItemChange))
         change = write_requests.item_change(key, item, validation.convert(body, fields.ItemChange))
-        run_blocking(check_nulls(dependencies, [body | {"item": item}], is_batch=False))
-        items, headers = _edit(dependencies, change, started, is_batch=False)
+        items, headers = _edit(dependencies, change, [body], started, is_batch=False)
         return web.answer(items[0], 200, headers)
 
     return routes
@@ -145,20 +135,15 @@ def _authorized_key(limits: web.Limits) -> str:
 def _edit(
     dependencies: FrontendDependencies,
     write: ChangeItem | EditItems,
+    bodies: list[write_requests.Document],
     started: float,
     *,
     is_batch: bool,
 ) -> tuple[list[responses.Item], dict[str, str]]:
     """Check and submit an edit. Returns the items and the response headers."""
-    checked = run_blocking(item_limits.checked(dependencies, write, is_batch=is_batch))
-    try:
-        items, _, headers = _write(dependencies, checked, started, is_batch=is_batch)
-    except errors.Conflict:
-        if not (views := run_blocking(item_limits.repeated_items(dependencies, write))):
-            raise
-        audit.note("unchanged")
-        headers = write_headers({}, dependencies.clock.now_ms() - started)
-        return [*map(item_of, views)], headers | {KEY_HEADER: write.request_id}
+    deducting = run_blocking(item_edits.check(dependencies, write, bodies, is_batch=is_batch))
+    item_edits.deduct(dependencies, deducting)
+    items, _, headers = _write(dependencies, write, started, is_batch=is_batch)
     return items, headers
 
 
@@ -204,6 +189,8 @@ def _changed(answer: object, change: ChangeItem) -> ItemView:
             return view
         case ItemMissing():
             raise errors.NotFound(f"there is no item {change.item}").settling(key)
+        case Rejection():
+            raise rejections.error_of(answer, key, [change.item])
         case TakeRefused(reason=reason) if reason == STOCK_LIMIT:
             raise errors.OutOfStock(f"stock cannot exceed {MOST_STOCK}").settling(key)
         case TakeRefused():

@@ -48,7 +48,7 @@ def test_item_reads_lists_and_events_show_the_capacity_and_the_occupied_units(st
         assert not listed[0].keys() & {"capacity", "occupied"}
         store.shop.ask(cancel(1))
     assert units(send(store, "PATCH /v1/items/hall", restock=2)) == (2, 0, 2)
-    assert units(send(store, "PATCH /v1/items/hall", capacity=None, stock=7)) == (None, None, 7)
+    assert units(send(store, "PATCH /v1/items/hall", capacity="", stock=7)) == (None, None, 7)
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_item_reads_lists_and_events_show_the_capacity_and_the_occupied_units(st
         ("POST /v1/items", {"item": "x", "price": 0, "stock": 1, "capacity": 2}, "stock"),
         ("PATCH /v1/items/hall", {"capacity": -1}, "capacity"),
         ("PATCH /v1/items/hall", {"capacity": 9, "restock": 1}, "restock"),
-        ("PATCH /v1/items/hall", {"capacity": None}, "capacity"),
+        ("PATCH /v1/items/hall", {"capacity": ""}, "capacity"),
         ("PATCH /v1/items/hall", {"occupied": 0}, "occupied"),
         ("PATCH /v1/items", {"items": [{"item": "hall", "stock": 3}]}, "items[0].stock"),
     ],

@@ -59,7 +59,8 @@ def unused():
         ("POST items", {"items": [ITEM, ITEM]}, "items[1].item", ""),
         ("POST items", {"items": [ITEM], "price": 1}, "price", ""),
         ("PATCH items", {"items": [{"item": "a"}]}, "items[0].price", ""),
-        ("PATCH items/1", {"limit_per_customer": 0}, "limit_per_customer", "null"),
+        ("PATCH items/1", {"limit_per_customer": -1}, "limit_per_customer", "0"),
+        ("PATCH items/1", {"capacity": "5"}, "capacity", "remove"),
         ("PATCH items/1", {"title": ""}, "title", "500"),
     ],
 )

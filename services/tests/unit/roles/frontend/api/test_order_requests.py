@@ -153,12 +153,6 @@ def test_a_null_optional_field_is_treated_as_absent(route, schema, body, with_nu
         jsonschema.validate(with_nulls, document | {"$ref": f"#/components/schemas/{schema}"})
 
 
-def test_a_null_limit_per_customer_removes_the_limit():
-    """This is the documented meaning of null for this field, even alongside other nulls."""
-    _, (write,) = sent("PATCH items/1", nulls("limit_per_customer", "title"))
-    assert write.items == (shop.ItemEdit("1", limit_per_customer=0),)
-
-
 @pytest.mark.parametrize(
     ("route", "body"),
     [

@@ -42,7 +42,7 @@ def preview():
         ({"item": "id-pass", "uses": {"id-sat": 1, "id-sun": 1, "id-lunch": 1}}, ["Lunch"]),
         ({"item": "id-pass", "price": 0, "title": "Weekend"}, ["Weekend"]),
         ({"item": "id-a", "uses": {"id-lunch": 1}}, ["Adult", "Saturday"]),
-        ({"item": "id-a", "capacity": None}, ["Adult"]),
+        ({"item": "id-a", "capacity": ""}, ["Adult"]),
         ({"item": "id-b", "uses": {"id-sun": 1}}, ["Lunch"]),
         ({"item": "id-lunch", "stock": 50}, ["Lunch"]),
     ],

@@ -39,9 +39,9 @@ def test_a_room_has_a_capacity_and_uses_nothing(client):
     ("item", "change", "is_room"),
     [
         ("lunch", {"capacity": 9}, True),
-        ("student", {"uses": None}, True),
+        ("student", {"uses": {}}, True),
         ("standing", {"uses": {"hall": 1}}, False),
-        ("standing", {"capacity": None}, False),
+        ("standing", {"capacity": ""}, False),
     ],
 )
 def test_the_field_follows_an_edit(client, item, change, is_room):

@@ -1,4 +1,4 @@
-"""Changes from an encoder that writes null for each unset field, as older Go clients do."""
+"""Null in a change, as from an encoder that writes it for each unset field, removes nothing."""
 
 import pytest
 
@@ -17,9 +17,8 @@ RULES = {
 }
 WINDOW = {name: RULES[name] for name in ("sale_starts_at", "sale_ends_at")}
 OLD_RULES = {name: value for name, value in RULES.items() if name != "capacity"}
-UNSET_0_3 = dict.fromkeys(["price", "restock", "stock", "title", "topic", "on_sale", *OLD_RULES])
-UNSET_0_4 = UNSET_0_3 | dict.fromkeys(["deduct_earlier_sales", "if_revision"])
-UNSET = UNSET_0_4 | {"capacity": None}
+UNSET = dict.fromkeys(["price", "restock", "stock", "title", "on_sale", "if_revision", *RULES])
+REMOVALS = {"limit_per_customer": 0, "uses": {}, "capacity": ""} | dict.fromkeys(WINDOW, "")
 ROUTES = {
     "single": lambda item, body: ("PATCH", f"/v1/items/{item}", body),
     "batch": lambda item, body: ("PATCH", "/v1/items", {"items": _batch(item, body)}),
@@ -59,46 +58,25 @@ class Shop:
 
 
 @every_route
-@pytest.mark.parametrize("unset", [UNSET_0_3, UNSET_0_4, UNSET], ids=["0.3", "0.4", "0.5"])
-def test_an_edit_with_null_for_every_unset_field_returns_400_if_it_would_erase_item_settings(
-    route, unset
-):
-    """This also holds for an edit that sets one of the rules."""
+def test_null_in_place_of_a_rule_returns_400(route):
+    """It may stand alone, beside a price, or among the item's other rules."""
     shop = Shop(**RULES)
     before = shop.items()
-    for given in ({}, {"price": 150}, {"limit_per_customer": 3}, {"capacity": 5}, WINDOW):
-        response = shop.change(route, "early", unset | given)
-        assert response.status_code == 400, given
-        prefix, _, name = response.json["field"].rpartition(".")
-        assert (prefix, name in RULES) == ("" if route == "single" else "items[1]", True)
+    for name in RULES:
+        assert shop.change(route, "early", {name: None}).status_code == 400
+        for others in ({"price": 150}, UNSET | RULES):
+            response = shop.change(route, "early", others | {name: None})
+            field = name if route == "single" else f"items[1].{name}"
+            assert (response.status_code, response.json["field"]) == (400, field)
     assert shop.items() == before
 
 
-@every_route
-def test_an_edit_with_null_for_every_unset_field_returns_400_even_if_it_erases_only_one_setting(
-    route,
-):
-    """The hall would lose its capacity, and the ticket its `uses`. The ticket's own capacity is
-    set to its current value."""
-    shop = Shop(capacity=8, uses={"hall": 1})
-    assert shop.change(route, "hall", UNSET | {"title": "Hall"}).status_code == 400
-    assert shop.change(route, "early", UNSET | {"capacity": 8}).status_code == 400
-
-
-def test_resending_a_sale_window_with_other_fields_null_gets_400_if_it_erases_shared_capacity():
-    """A script may set both times on every run and know nothing of the hall."""
-    shop = Shop(uses={"hall": 1}, **WINDOW)
-    assert shop.change("single", "early", UNSET | WINDOW).status_code == 400
-
-
 @pytest.mark.parametrize("level", [5, 6])
-def test_at_levels_5_and_6_an_edit_with_null_unset_fields_gets_400_only_if_it_erases_settings(
-    level,
-):
+def test_null_removes_no_rule_at_levels_5_and_6(level):
     """Before the upgrade is finalized, the frontend reads items in another way."""
     shop = Shop(level, **OLD_RULES)
     assert shop.change("single", "early", UNSET | {"price": 150}).status_code == 400
-    assert shop.change("single", "b", UNSET_0_3 | {"price": 150}).status_code == 200
+    assert shop.change("single", "b", UNSET | {"price": 150}).status_code == 200
     assert shop.rules() == OLD_RULES
 
 
@@ -112,22 +90,12 @@ def test_an_edit_with_null_for_every_unset_field_is_accepted_if_it_erases_no_set
 
 
 @every_route
-@pytest.mark.parametrize(
-    ("body", "removed"),
-    [
-        (dict.fromkeys(RULES), RULES),
-        (dict.fromkeys(RULES) | {"price": 5, "stock": 3, "if_revision": None}, RULES),
-        ({"uses": None, "title": None, "price": 5}, ["uses"]),
-        (UNSET | RULES | {"uses": {}}, ["uses"]),
-        (UNSET | RULES | dict.fromkeys(WINDOW), WINDOW),
-        *((UNSET | RULES | {name: None}, [name]) for name in RULES),
-    ],
-)
-def test_an_edit_that_deliberately_clears_item_settings_is_accepted(route, body, removed):
-    """The last cases are from a client that sends every field, and has copied the other rules."""
+@pytest.mark.parametrize("name", RULES)
+def test_an_empty_value_removes_a_rule(route, name):
+    """The other rules stay."""
     shop = Shop(**RULES)
-    assert shop.change(route, "early", body).status_code == 200
-    assert route == "preview" or shop.rules().keys() == RULES.keys() - removed
+    assert shop.change(route, "early", {name: REMOVALS[name]}).status_code == 200
+    assert route == "preview" or shop.rules().keys() == RULES.keys() - {name}
 
 
 @every_route

@@ -12,7 +12,9 @@ export const isChecked = ({ revision }) => typeof revision === "string";
 export const hasCapacity = ({ capacity }) => Number.isInteger(capacity);
 /** The capacity of an item that only the items it uses limit. */
 export const NO_OWN_LIMIT = 999000000;
-export const hasOwnLimit = ({ capacity }) => capacity !== NO_OWN_LIMIT;
+export const hasOwnLimit = ({ capacity }) => capacity !== null && capacity !== NO_OWN_LIMIT;
+/** Responses have null for the stock and the capacity of such an item, but the pages compute with both. */
+export const withNumbers = (item) => (hasOwnLimit(item) ? item : { ...item, capacity: NO_OWN_LIMIT, stock: NO_OWN_LIMIT - item.occupied });
 /** Without a capacity, this is every unit that staff have supplied. */
 export const capacityOf = ({ item, sold }) => item.capacity ?? item.stock + item.held + sold + (item.deducted_units ?? 0);
 export const excessOf = ({ stock, uncounted_units: units = 0 }) => Math.max(0, units - stock);

@@ -17,7 +17,7 @@ import { MAX_TYPES, TOO_MANY, closedRooms, otherRooms, readEvent, typesIn, types
 const MAX_RESTOCK = 1000000;
 const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
 const LATE_PAYMENTS =
-  "Open holds can still be paid. Your backend decides about a payment that arrives after its hold has expired: the ticket guide's backend refunds it while the item is off sale.";
+  "Open holds can still be paid. A payment that arrives after its hold has expired gets no tickets, so it needs a refund.";
 
 const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
 const sizeInput = (name) => integerInput({ name, required: "", min: 0, max: MAX_STOCK });
@@ -38,7 +38,10 @@ const subjectOf = (items, uses) => ({
   news: (before, now) => items.map((_, place) => newsOf(before[place], now[place], now)).filter(Boolean).join(" "),
 });
 
-const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, if_revision: entry.revision ?? undefined });
+/** What a change sends to remove a value, which is null in the form. */
+const REMOVALS = { uses: {}, limit_per_customer: 0, capacity: "", sale_starts_at: "", sale_ends_at: "" };
+const withRemovals = (fields) => Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, value ?? REMOVALS[name]]));
+const editOf = (entry, fields) => ({ item: entry.item.item, ...withRemovals(fields), if_revision: entry.revision ?? undefined });
 
 function requestOf({ create, change }) {
   if (create) return { method: "POST", path: "v1/items", body: create[0] };

@@ -120,5 +120,5 @@ export const makeFields = (isNew, hasUses = false) => ({
   sale_starts_at: time("Sale starts", "sale_starts_at", "Empty to start at once."),
   sale_ends_at: time("Sale ends", "sale_ends_at", "Empty for no end."),
   uses: usesField(),
-  deduct_earlier_sales: flag("Deduct earlier sales", "deduct_earlier_sales", false, "For a room: keeps seats out of stock for tickets that were ordered before they used it."),
+  deduct_earlier_sales: flag("Deduct earlier sales", "deduct_earlier_sales", false, "Keeps units out of stock for orders from before their item used this one. Clear it for a gift that only new orders get."),
 });

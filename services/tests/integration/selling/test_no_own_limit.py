@@ -1,0 +1,33 @@
+"""A ticket without an own limit has no stock to show."""
+
+import json
+
+from emporium import NO_OWN_LIMIT
+from emporium.client.catalog import item_from
+from tests.integration.selling import test_item_previews
+
+new_desk, desk = test_item_previews.new_desk, test_item_previews.desk
+
+
+def test_responses_have_null_for_the_stock_and_the_capacity(desk):
+    """Its hall is full."""
+    desk.client.buy("folk", 3)
+    desk.client.buy("jazz", 17)
+    change = {"uses": {"hall": 1}, "capacity": NO_OWN_LIMIT}
+    found = [
+        desk.request("PATCH", "/v1/items/folk", change).json,
+        desk.request("GET", "/v1/items/folk").json,
+        desk.request("GET", "/v1/items?q=folk").json["items"][0],
+        desk.request("GET", "/v1/sales?items=folk").json["items"][0]["item"],
+        json.loads(desk.run("edit-item", "folk", "--title=Folk", "--json").out),
+        desk.request("GET", "/v1/events").json["events"][-1]["item"],
+    ]
+    assert {(x["stock"], x["capacity"], x["occupied"]) for x in found} == {(None, None, 3)}
+
+
+def test_the_client_reads_the_numbers_of_an_earlier_frontend_as_none(desk):
+    """Release 0.7.0 sends the reserved capacity."""
+    new = desk.request("GET", "/v1/items/jazz").json
+    item = item_from(new | {"stock": NO_OWN_LIMIT, "capacity": NO_OWN_LIMIT})
+    assert (item.stock, item.capacity, item.is_room) == (None, None, False)
+    assert item == item_from(new)
