@@ -250,7 +250,7 @@ build/fuzz/installed: requirements/fuzz.txt $(READY)
 	@touch $@
 
 # Its API version must be the version that docs/ticket_sale/billing.py pins.
-STRIPE_MOCK_VERSION := v0.203.0
+STRIPE_MOCK_VERSION := v0.208.0
 
 .PHONY: test-stripe
 test-stripe: $(READY) ## Check the ticket shop's Stripe calls against stripe-mock (needs Go)

@@ -26,6 +26,7 @@ from storefront import page
 
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
 CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
+THIN_EVENT = "thin events are not supported; register the webhook for snapshot events"
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
 app = Flask(__name__, root_path=str(Path(__file__).parent))
@@ -92,8 +93,11 @@ def webhook() -> ResponseReturnValue:
     signature = request.headers.get("Stripe-Signature")
     try:
         event = stripe.Webhook.construct_event(request.get_data(), signature, WEBHOOK_SECRET)
-    except ValueError, stripe.SignatureVerificationError:
+    except UnicodeDecodeError, stripe.SignatureVerificationError:
         return {"error": "invalid signature"}, 400
+    except ValueError:  # it is signed, but a thin event lacks the session
+        app.logger.error(THIN_EVENT)  # noqa: TRY400
+        return {"error": THIN_EVENT}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
         _, difference = fulfil(session)
         if difference:  # a retry would not resolve it

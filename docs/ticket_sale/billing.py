@@ -29,7 +29,6 @@ stripe.enable_telemetry = False
 payments = stripe.StripeClient(
     os.environ["STRIPE_KEY"],
     base_addresses={"api": os.environ["STRIPE_API"]},
-    stripe_version="2026-08-26.dahlia",
     max_network_retries=2,
     http_client=stripe.RequestsClient(timeout=8),
 ).v1
@@ -69,7 +68,7 @@ def session_parameters(order: Order, reference: str) -> dict:
     if reference.startswith(PAGE_PREFIX):
         parameters["success_url"] = SHOP_URL + "/paid?session={CHECKOUT_SESSION_ID}"
         parameters["cancel_url"] = SHOP_URL + "/orders"
-        parameters["payment_method_types"] = ["card"]  # a debit would outlast the hold
+        parameters["allowed_payment_method_types"] = ["card"]  # a debit would outlast the hold
     return parameters
 
 

@@ -137,7 +137,7 @@ def create_session() -> Json:
     sessions[session["id"]] = session
     session |= {name: form.get(name) for name in ("mode", "client_reference_id", "success_url")}
     session |= {
-        "payment_method_types": [form[n] for n in form if n.startswith("payment_method_types")],
+        "allowed_payment_method_types": [form[n] for n in form if n.startswith("allowed_payment")],
         "amount_total": total,
         "cancel_url": form.get("cancel_url"),
         "currency": form["line_items[0][price_data][currency]"],
@@ -200,7 +200,7 @@ def pay(session_id: str) -> ResponseReturnValue:
             change(session, "expired", status="expired")
         status = "processing" if session_id in processing else session["status"]
         actions = [name for name, (required, *_) in ACTIONS.items() if required == status]
-        if session["payment_method_types"] == ["card"] or not session["amount_total"]:
+        if session["allowed_payment_method_types"] == ["card"] or not session["amount_total"]:
             actions = [name for name in actions if "debit" not in name]
         if request.method != "POST":
             return template.render(actions=actions, **session)

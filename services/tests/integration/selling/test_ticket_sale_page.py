@@ -335,7 +335,7 @@ def test_the_payment_page_takes_no_debit(buyer, shop):
 def debit(buyer, shop):
     """The session of two seats with a pending debit, in a shop that also accepts debits."""
     session = buyer.submit(2)
-    session["payment_method_types"].append("sepa_debit")
+    session["allowed_payment_method_types"].append("sepa_debit")
     return shop.pay(session, "pay_by_debit")
 
 

@@ -1,5 +1,6 @@
 """The example's payments survive Stripe's failures, deployments, restores and a second store."""
 
+import json
 import os
 import subprocess
 import sys
@@ -9,6 +10,7 @@ from unittest import mock
 
 import pytest
 import requests
+from stripe import WebhookSignature
 
 from emporium import Line
 from emporium.local.ports import free_base
@@ -20,6 +22,7 @@ from tests.support.processes.ticket_shop import EXAMPLES, HOST, TicketShop, tick
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
+MOCK_API_VERSION = "2026-09-30.endive"  # that of STRIPE_MOCK_VERSION in the Makefile
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
@@ -264,10 +267,20 @@ def test_a_restored_store_keeps_its_payments(tmp_path, request):
         assert states(store) == ["confirmed", "cancelled", "held"]
 
 
+def test_a_thin_event_is_told_from_a_forged_event(shop):
+    """It lacks the session, so the operator must register the webhook again."""
+    body = json.dumps({"object": "v2.core.event", "type": "v1.checkout.session.completed"})
+    for secret, is_signed in (shop.environment["WEBHOOK_SECRET"], True), ("guess", False):
+        signature = WebhookSignature.generate_signature_header(body, secret)
+        status, response = shop.post("/webhook", body, **{"Stripe-Signature": signature})
+        assert (status, "snapshot" in str(response)) == (400, is_signed)
+
+
 @pytest.mark.skipif("STRIPE_MOCK" not in os.environ, reason="`make test-stripe` runs it")
 def test_stripe_mock_accepts_every_call(store, shop):
-    """It keeps no state, so it gets a copy of each request to the fake."""
-    port, calls = free_base(HOST, [0, 1]), []
+    """It keeps no state, so it gets a copy of each request to the fake. Its API version may be
+    older than the library's, because the versions of one named release are compatible."""
+    port, calls, releases = free_base(HOST, [0, 1]), [], set()
     addresses = ["-http-addr", f"{HOST}:{port}", "-https-addr", f"{HOST}:{port + 1}"]
     server = subprocess.Popen([os.environ["STRIPE_MOCK"], "-strict-version-check", *addresses])
     shop.enter_context(server)
@@ -277,7 +290,9 @@ def test_stripe_mock_accepts_every_call(store, shop):
     def record():
         if (sent := shop.stripe.request).path.startswith("/v1/"):
             url = f"http://{HOST}:{port}{sent.full_path}"
-            call = {"method": sent.method, "url": url, "headers": dict(sent.headers)}
+            releases.add(sent.headers["Stripe-Version"].partition(".")[2])
+            headers = dict(sent.headers) | {"Stripe-Version": MOCK_API_VERSION}
+            call = {"method": sent.method, "url": url, "headers": headers}
             calls.append((sent.endpoint, call | {"data": sent.get_data()}))
 
     cart, paid = shop.cart(), shop.pay(shop.checkout("ada", seat=1))
@@ -288,6 +303,7 @@ def test_stripe_mock_accepts_every_call(store, shop):
         assert shop.staff(*words) == 0
     routes = shop.stripe.app.url_map.iter_rules()
     assert dict(calls).keys() == {each.endpoint for each in routes if "/v1/" in each.rule}
+    assert releases == {MOCK_API_VERSION.partition(".")[2]}
     eventually(lambda: shop.listens(port), "stripe-mock listens")
     for _, call in calls:
         response = requests.request(**call, timeout=60)
