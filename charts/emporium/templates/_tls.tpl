@@ -135,6 +135,9 @@ show an unfinished rollout. They are read only for a release that has or gets TL
 {{- if and $v.tls.existingSecret $v.tls.dnsNames -}}
 {{- fail (printf "tls.dnsNames is %v: it applies only to cert-manager. Add these names to the certificate in tls.existingSecret" $v.tls.dnsNames) -}}
 {{- end -}}
+{{- if and (eq $step "off") (or $v.tls.certManager.issuer.name $v.tls.certManager.extraSpec) -}}
+{{- fail "tls.certManager has an issuer or an extraSpec, but the store would have no TLS. Set tls.certManager.enabled=true, or remove those values" -}}
+{{- end -}}
 {{- if and $v.tls.httpsBackend (has $step (list "off" "accept")) -}}
 {{- fail "tls.httpsBackend is true: it requires tls.existingSecret or tls.certManager.enabled, and tls.mode=prefer or require" -}}
 {{- end -}}

@@ -69,13 +69,6 @@ tests:
     asserts:
       - failedTemplate:
           errorPattern: 'tls.existingSecret.*"mine".*tls.certManager'
-  - it: an issuer without cert-manager gets a warning
-    template: NOTES.txt
-    set:
-      tls.certManager.issuer.name: company
-    asserts:
-      - matchRegexRaw:
-          pattern: WARNING.*tls.certManager.enabled
   - it: a cluster with Traefik gets a hint at the ServersTransport
     template: NOTES.txt
     capabilities:

@@ -139,3 +139,9 @@ tests:
     asserts:
       - failedTemplate:
           errorPattern: 'backup.schedule.*"at night"'
+  - it: an issuer alone does not leave the store without TLS
+    set:
+      tls.certManager.issuer.name: company
+    asserts:
+      - failedTemplate:
+          errorPattern: 'tls.certManager.enabled=true'
