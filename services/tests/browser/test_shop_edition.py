@@ -18,9 +18,9 @@ CLUSTER = "?view=cluster"
 
 @pytest.fixture
 def store(browser: Browser, tmp_path: Path) -> Iterator[RunningStore]:
-    """A new shop with its default settings."""
+    """A new shop whose items are public."""
     assert browser.chromium.is_connected()
-    started = RunningStore(tmp_path, "--edition", "shop", counts=SMALL, demo=False)
+    started = RunningStore(tmp_path, "--edition", "shop", "--no-private", counts=SMALL, demo=False)
     with contextlib.closing(started):
         yield started
 
