@@ -350,9 +350,10 @@ def test_messages_call_a_ticket_s_capacity_its_own_limit(desk):
 
 def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
     """Nothing would then protect the ticket's `uses`."""
-    assert desk.request("PATCH", "/v1/items/jazz", {"restock": -5}).status_code == 400
+    key = "the-key-of-a-delivery"
+    assert desk.request("PATCH", "/v1/items/jazz", {"restock": -5}, key).json["field"] == "restock"
     batch = {"items": [{"item": "mug", "restock": 1}, {"item": "jazz", "restock": 1}]}
-    assert desk.request("PATCH", "/v1/items", batch).json["field"] == "items[1].restock"
+    assert desk.request("PATCH", "/v1/items", batch, key).json["field"] == "items[1].restock"
 
 
 def test_an_added_lunch_stays_goods(desk):

@@ -76,9 +76,9 @@ class Desk:
         writer.writerows(row | edits.get(row["id"], {}) for row in rows)
         return out.getvalue()
 
-    def request(self, method, path, body=None):
+    def request(self, method, path, body=None, key=""):
         """The response of a route."""
-        headers = {"Authorization": f"Bearer {TOKEN}"}
+        headers = {"Authorization": f"Bearer {TOKEN}"} | ({"Idempotency-Key": key} if key else {})
         return self.wired.client.open(path, method=method, json=body, headers=headers)
 
     def available(self, *names):

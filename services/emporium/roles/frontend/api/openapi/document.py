@@ -45,10 +45,12 @@ _OPEN_TEXT: Final = (
     " the key, and a new key can buy twice."
 )
 _REPLACES_TEXT: Final = (
-    "A cart with `replaces` needs the sell token. It atomically cancels that order and places the"
-    " new order, or changes nothing. The response is 404 if the order does not exist or"
+    "A cart with `replaces` needs the sell token and `replaces_request_id`, or a staff token. It"
+    " atomically cancels that order and places the new order, or changes nothing."
+    " The response is 404 if the order does not exist or"
     " `replaces_request_id` is not its key, and 409 `order-state` if it cannot be replaced."
 )
+_RESTOCK_TEXT: Final = "A change with `restock` requires the `Idempotency-Key` header."
 _ELSE_TEXT: Final = (
     "An unknown path returns 404, an unsupported method returns 405 with an Allow header, and an"
     " internal error returns 500. Each has a Problem document as its body."
@@ -158,6 +160,7 @@ def _items() -> Document:
         answers({200: body("The items after the change", "WrittenItems")}, 404, *rejected),
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChanges"),
+        description=_RESTOCK_TEXT,
         security=MANAGER,
     )
     change = operation(
@@ -167,6 +170,7 @@ def _items() -> Document:
         "ItemInPath",
         "MaybeIdempotencyKey",
         requestBody=json_request("ItemChange"),
+        description=_RESTOCK_TEXT,
         security=MANAGER,
     )
     return {
@@ -258,9 +262,9 @@ def _settlement(name: str, summary: str, schema: Document) -> Document:
             *(name, summary, settled, "Number", "OwnRequestId", "MaybeIdempotencyKey"),
             requestBody={"content": {"application/json": {"schema": schema}}},
             security=[{}, *SELLER],
-            description="Safe to repeat. Requires a token or the order's secret idempotency key."
-            " The parameter `request_id` must be the order's key even with a token, or the"
-            " response is 404.",
+            description="Safe to repeat. Send the order's key as `request_id`, or else in the"
+            " header; only the manage and operator tokens may omit it. Another key gives 404, and a"
+            " replaced order gives 409 with `replaced_by`. A shop requires the sell token.",
         )
     }
 

@@ -141,6 +141,10 @@ def _edit(
     is_batch: bool,
 ) -> tuple[list[responses.Item], dict[str, str]]:
     """Check and submit an edit. Returns the items and the response headers."""
+    edits = write.items if isinstance(write, EditItems) else (write,)
+    if KEY_HEADER not in request.headers and any(each.restock for each in edits):
+        detail = f"{KEY_HEADER} is required with restock, so that a retry does not add twice"
+        raise errors.BadRequest(KEY_HEADER, detail)
     deducting = run_blocking(item_edits.check(dependencies, write, bodies, is_batch=is_batch))
     item_edits.deduct(dependencies, deducting)
     items, _, headers = _write(dependencies, write, started, is_batch=is_batch)

@@ -5,6 +5,7 @@ from itertools import product
 import jsonschema
 import pytest
 
+from emporium.core.ops.random_ids import new_request_id
 from emporium.editions import find_edition
 from emporium.roles.frontend.api.openapi import document
 from emporium.roles.frontend.monitor.audit import ItemAudit
@@ -18,7 +19,8 @@ STAFF = {"Authorization": f"Bearer {TOKEN}"}
 def send(store, request, **body):
     """The JSON response to "METHOD PATH"."""
     method, path = request.split()
-    return store.client.open(path, method=method, json=body or None, headers=STAFF).json
+    headers = STAFF | ({"Idempotency-Key": new_request_id()} if "restock" in body else {})
+    return store.client.open(path, method=method, json=body or None, headers=headers).json
 
 
 def units(item):

@@ -383,11 +383,11 @@ def change(client: FlaskClient, body: object, headers: dict[str, str], item: str
     return client.patch(f"/v1/items/{item}", json=body, headers=headers)
 
 
-def test_an_item_edit_changes_price_and_stock_and_returns_a_generated_idempotency_key(
+def test_an_item_edit_changes_the_price_and_returns_a_generated_idempotency_key(
     shop: Frontend,
 ) -> None:
-    answer = change(shop.client, {"price": 999, "restock": 5}, OPERATOR)
-    assert (answer.get_json()["price"], answer.get_json()["stock"]) == (999, 8)
+    answer = change(shop.client, {"price": 999}, OPERATOR)
+    assert (answer.get_json()["price"], answer.get_json()["stock"]) == (999, 3)
     assert len(answer.headers["Idempotency-Key"]) == 32
 
 
@@ -411,7 +411,8 @@ def test_an_item_edit_changes_price_and_stock_and_returns_a_generated_idempotenc
 def test_a_bad_item_edit_returns_the_matching_4xx_problem_and_field(
     shop: Frontend, body: object, item: str, status: int, slug: str, field: str
 ) -> None:
-    assert is_problem(change(shop.client, body, OPERATOR, item), status, slug, field)
+    headers = OPERATOR | {"Idempotency-Key": "the-key-of-an-edit"}
+    assert is_problem(change(shop.client, body, headers, item), status, slug, field)
 
 
 @pytest.mark.parametrize(
@@ -436,7 +437,7 @@ def test_an_item_edit_with_a_missing_or_invalid_token_returns_401_and_calls_no_r
 def test_an_item_edit_needs_no_token_when_fault_injection_is_enabled() -> None:
     """The programs of the original course designs send no token."""
     shop = make_frontend(faults=True)
-    assert change(shop.client, {"restock": 1}, {}).status_code == 200
+    assert change(shop.client, {"price": 1}, {}).status_code == 200
 
 
 # --- cluster ---

@@ -115,6 +115,22 @@ def sent(route, body):
     return response.status_code, writes(frontend)
 
 
+@pytest.mark.parametrize(
+    ("path", "body", "status"),
+    [
+        ("items/1", {"restock": 5}, 400),
+        ("items/1", {"restock": -5, "title": "A"}, 400),
+        ("items", {"items": [{"item": "2", "price": 1}, {"item": "1", "restock": 5}]}, 400),
+        ("items/1", {"stock": 5, "restock": None}, 200),
+    ],
+)
+def test_a_restock_requires_an_idempotency_key(path, body, status):
+    """Without a key, the retry after a lost response would add the units again."""
+    frontend = cart_frontend()
+    response = frontend.client.patch(f"/v1/{path}", json=body, headers=OPERATOR)
+    assert (response.status_code, len(writes(frontend))) == (status, status == 200)
+
+
 def nulls(*names):
     """These fields as null."""
     return dict.fromkeys(names)
