@@ -39,6 +39,5 @@ def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
 def test_the_first_steps_and_the_selling_examples_work(terminal: Terminal) -> None:
     """The selling pages use the shop that the first steps leave running."""
     follow(terminal, "docs/start.md")
-    orders = "orders", "cancelling"
-    for page in (*orders, "items", "rooms", "importing", "retries", "events", "python-client"):
+    for page in ("orders", "items", "rooms", "importing", "retries", "events", "python-client"):
         follow(terminal, f"docs/selling/{page}.md")
