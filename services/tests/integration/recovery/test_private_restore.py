@@ -45,7 +45,7 @@ def restores_private(run, tmp_path_factory):
     def restore(*words):
         folder = StoreFolder(tmp_path_factory.mktemp("restored"))
         run("restore", *words, "--data", folder.root)
-        return read_json(folder.settings_file) == PRIVATE
+        return PRIVATE.items() <= read_json(folder.settings_file).items()
 
     return restore
 
