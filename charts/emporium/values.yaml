@@ -323,9 +323,9 @@ items: ""
 itemsColumns: {}
 
 itemsOptions:
-  # -- Reject `items` if a column or sheet is not used
+  # -- No effect; a column of `items` that is not understood is always an error
   strict: false
-  # -- Sheet of a workbook; empty uses the first visible sheet with a header row
+  # -- Sheet of a workbook; empty uses its only visible sheet
   sheet: ""
   # -- Round prices that have too many decimal places
   roundPrices: false

@@ -122,7 +122,7 @@ def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
         write_json(store.folder.settings_file, {})  # an exact clone cannot be recognized
         store.folder.events_file.unlink()
         store.up()
-        assert store.run("edit-item", "gala", "--price", "0.01").returncode == 0
+        assert store.run("edit-item", "gala", "--price", "0.01", "--yes").returncode == 0
         store.sell()
         store.close()
         shutil.rmtree(store.folder.root)

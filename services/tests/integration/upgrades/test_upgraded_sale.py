@@ -80,7 +80,7 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
         shop.start(HOLD_SECONDS="1")
         for item in TYPES:
             assert shop.checkout("eager", item, **{item: 1}) == "not_on_sale"
-            staff("edit-item", item, "--sale-starts-at", "")
+            staff("edit-item", item, "--sale-starts-at", "", "--yes")
             assert shop.checkout("greedy", item, **{item: 5}) == "customer_limit"
         staff("add-item", "vip", "--topic", "shop", "--price", "50", "--stock", "50")
         late = [shop.checkout_briefly(f"late{n}", vip=2) for n in range(4)]
@@ -140,7 +140,7 @@ def deduct_earlier_sales(store, shop, staff):
     hold = shop.checkout("undecided", vip=2)
     for _ in range(MOST_ORDERS):  # holds that fill the first page of the CSV file
         store.cancel(store.place_order({"rehearsal": 1}, hold_seconds=600).number)
-    staff("edit-item", "vip", "--uses", "hall:1")
+    staff("edit-item", "vip", "--uses", "hall:1", "--yes")
     hall = store.get("/v1/items/hall")
     assert (hall["stock"], hall["deducted_units"]) == (4, 12)
     shop.deliver_until_accepted(shop.event_of(shop.pay(hold, "pay_by_debit", "debit_fails")))
