@@ -39,7 +39,7 @@ def test_prices_stay_in_whole_yen(tmp_path: Path, run) -> None:
     try:
         assert "24000" in run("buy", "pass:2@12000").out.split()
         assert "5000000" in run("add-item", "a", "--price", "5000000", "--stock", "1").out.split()
-        assert json.loads(run("price", "a", "800", "--json").out)["price"] == 800
+        assert json.loads(run("price", "a", "800", "--yes", "--json").out)["price"] == 800
         run("price", "a", "8.5", code=2)
         for words in (["items"], ["orders"], ["orders", "1"], ["events"]):
             assert {"12000", "24000"} & {*run(*words).out.replace(",", " ").split()}
