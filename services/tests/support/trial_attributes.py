@@ -37,6 +37,7 @@ ORDER_LINES = """
 """
 SET = {"trial_count": 3, "trial_flag": False, "trial_label": "=Zoë, 1"}
 DEFAULTS = {"trial_count": None, "trial_flag": True, "trial_label": None}
+RESETS = {"trial_count": 0, "trial_flag": True, "trial_label": ""}
 KEY = "the-key-of-the-trial-cart"
 
 
@@ -120,8 +121,8 @@ def _orders(store):
     assert [each.trial_note for each in store.orders()] == [None, "gift"]
     assert [each.order.trial_note for each in store.events() if each.order] == [None, *["gift"] * 2]
     order = extended(CART, OrderAttributes(trial_note="gift"))
-    for keys, seen in (((), None), ((CART.request_id,), "gift")):  # callers without a token
-        assert Viewer(Scope.PUBLIC, keys, all_keys_secret=False).view(order).trial_note == seen
+    for key, seen in (("", None), (CART.request_id, "gift")):  # callers without a token
+        assert Viewer(Scope.PUBLIC, key, in_shop=False).view(order).trial_note == seen
     body = {"item": "new", "quantity": 1, "trial_note": "Zoë"}
     assert _send(store, "POST", "/v1/orders", body).body["trial_note"] == "Zoë"
     eventually(lambda: store.get("/v1/audit")["good"], "a good audit")
@@ -173,19 +174,20 @@ def _export_and_import(store, root):
         assert [row["trial_note"] for row in csv.DictReader(file)] == ["", "gift", "Zoë", "a-note"]
     file = target / "catalog0/catalog.csv"
     assert _import(root, file) == []
-    store.change_items([{"item": "new", **DEFAULTS}, {"item": "old", **SET}])
+    store.change_items([{"item": "new", **RESETS}, {"item": "old", **SET}])
     [row] = (line for line in file.read_text().splitlines() if line.startswith("new,"))
     file.write_text(f"{file.read_text()}copy,{row.removeprefix('new,')}\n")
     assert [values(each) for each in _import(root, file)] == [SET]
-    file.write_text(file.read_text().replace(",exported", ",", 1))  # now every cell applies
-    file.write_text(file.read_text().replace(f"{row}\n", ""))
+    others = (line for line in file.read_text().splitlines() if line != row)
+    # Without the last column, `exported`, every cell applies.
+    file.write_text("".join(f"{line.rpartition(',')[0]}\n" for line in others))
     assert [values(each) for each in _import(root, file)] == [DEFAULTS]
     assert [values(store.lookup(each)) for each in ("old", "copy")] == [DEFAULTS, SET]
     store.change("new", **SET)
 
 
 def _import(root, file):
-    return json.loads(command(root, "import", file, "--json"))["changes"]
+    return json.loads(command(root, "import", file, "--json", "--yes"))["changes"]
 
 
 def _item_files():
@@ -220,7 +222,7 @@ def upgrade_released_store(directory):
             assert problem["type"].endswith("feature-not-enabled"), problem
             assert "level 5" in problem["detail"]
         assert list(store.events()) == before
-        assert store.change_items([{"item": "new", "price": 3, **DEFAULTS}])[0].price == 3
+        assert store.change_items([{"item": "new", "price": 3, **RESETS}])[0].price == 3
         assert store.place_order({"new": 1}, trial_note="").state == "confirmed"
         file.write_text(f"id,price,{','.join(SET)}\nnew,4,,true,\nimported,4,0,,\n")
         assert len(_import(root, file)) == 2

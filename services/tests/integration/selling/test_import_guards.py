@@ -170,7 +170,7 @@ def test_skipping_rows_cannot_apply_half_a_swap(shop):
 
 def test_the_stock_of_a_deducted_item_can_be_skipped(shop):
     """The rest of its row is skipped too."""
-    shop.load("sku,uses\ngig,tea:1")
+    shop.load("sku,uses\ngig,tea:1", "")
     text = "sku,price,stock\ntea,9,35\nmug,10,5"
     assert "--skip-invalid" in shop.load(text, code=1).err
     shop.load(text, "--set-stock --skip-invalid")

@@ -139,12 +139,13 @@ class _Occupancy(_Size):
 class _Label(Kind):
     _rule = f"must be 1 to {MAX_LABEL} characters, {RULE}"
     # Python checks `pattern`; `x-pattern` is its equivalent for the OpenAPI document.
-    json_type = Annotated[
+    change_type = Annotated[
         str,
-        Meta(min_length=1, max_length=MAX_LABEL, pattern=rf"\A[^{NO_TEXT}\ud800-\udfff]*\Z"),
+        Meta(max_length=MAX_LABEL, pattern=rf"\A[^{NO_TEXT}\ud800-\udfff]*\Z"),
         Meta(extra_json_schema={"x-pattern": PATTERN}, extra={"rule": _rule}),
     ]
-    empty, metavar, hint = "", "TEXT", "; empty for none"
+    json_type = Annotated[change_type, Meta(min_length=1)]
+    empty, removal, metavar, hint = "", "", "TEXT", "; empty for none"
 
     def parse(self, text: str) -> str:
         if text and not is_text(text, MAX_LABEL):

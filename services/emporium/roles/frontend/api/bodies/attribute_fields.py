@@ -14,6 +14,7 @@ from emporium.core.contracts.rules.attribute_kinds import (
     Attribute,
     declared,
 )
+from emporium.core.contracts.rules.attributes import REMOVALS
 from emporium.core.contracts.rules.extended import shown_attributes
 
 _NULL_WITHOUT_LIMIT: Final = ("stock", "capacity")
@@ -37,7 +38,8 @@ def with_fields[S: Struct](
             shown = _type(each) | None if each.name in _NULL_WITHOUT_LIMIT else _type(each)
             return each.name, shown | UnsetType, UNSET
         if absent == "unset":
-            return each.name, _type(each, each.kind.change_type) | UnsetType, UNSET
+            own = each.kind.change_type if each.name in REMOVALS else None
+            return each.name, _type(each, own) | UnsetType, UNSET
         nullable = _type(each) | None if each.kind.empty == each.default else _type(each)
         return each.name, nullable, each.kind.to_json(each.default)
 
