@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Any
 
+from moto.core.resource_tagging import TaggedResource, make_tag_matcher
 from moto.ec2.models.launch_templates import LaunchTemplate
 from moto.ecr.models import ecr_backends
 from moto.eks.models import eks_backends
@@ -38,15 +39,13 @@ def _find_clusters_and_repositories_by_tag() -> None:
     original = ResourceGroupsTaggingAPIBackend._get_resources_generator
 
     def resources(
-        backend: ResourceGroupsTaggingAPIBackend,
-        tag_filters: list[dict[str, Any]] | None = None,
-        resource_type_filters: list[str] | None = None,
-    ) -> Iterator[dict[str, Any]]:
-        yield from original(backend, tag_filters, resource_type_filters)
-        for name, tags in _tagged(backend.account_id, backend.region_name):
-            if all(_fits(tags, tag_filter) for tag_filter in tag_filters or []):
-                shown = [{"Key": key, "Value": value} for key, value in tags.items()]
-                yield {"ResourceARN": name, "Tags": shown}
+        backend: ResourceGroupsTaggingAPIBackend, **filters: Any
+    ) -> Iterator[TaggedResource]:
+        yield from original(backend, **filters)
+        matches = make_tag_matcher(filters["tag_filters"])
+        for arn, tags in _tagged(backend.account_id, backend.region_name):
+            if matches(tags):
+                yield TaggedResource(arn=arn, tags=tags, resource_type=arn.split(":")[2])
 
     ResourceGroupsTaggingAPIBackend._get_resources_generator = resources
 
@@ -60,12 +59,6 @@ def _tagged(account: str, region: str) -> Iterator[tuple[str, dict[str, str]]]:
     registry = ecr_backends[account][region]
     for repository in registry.repositories.values():
         yield repository.arn, registry.tagger.get_tag_dict_for_resource(repository.arn)
-
-
-def _fits(tags: dict[str, str], tag_filter: dict[str, Any]) -> bool:
-    """Whether the tags have the key, with one of the values if there are any."""
-    key, values = tag_filter["Key"], tag_filter.get("Values") or []
-    return key in tags and (not values or tags[key] in values)
 
 
 def _count_every_connection_as_encrypted() -> None:
