@@ -1,23 +1,17 @@
 # The continuous archive, and the restore from an archive: chart values and access to S3.
 
 locals {
-  archive       = var.archive != null ? var.archive : var.backup_bucket != false && !local.predates_archive
+  archive       = coalesce(var.archive, !local.predates_archive)
   daily_backups = var.backup_bucket == true
   has_bucket    = local.archive || local.daily_backups
   archive_url   = one([for backup in module.backup : "s3://${backup.bucket}/archive" if local.archive])
 
-  # Images before 0.5.0 reject an empty archive, and a tag without a version may name such an image.
-  image_restores    = can(regex("^$|^v?(0\\.([5-9]|[1-9][0-9]+)|[1-9][0-9]?\\.[0-9]+)\\.[0-9]+$", var.image_tag))
-  restore_if_exists = var.restore_from == "" && coalesce(var.restore_if_exists, local.archive && !local.predates_restore && local.image_restores)
-  restores_own      = local.archive && local.restore_if_exists
+  # The chart restores empty volumes from restore_from, or else from the store's own archive.
+  restores_own = local.archive && var.restore_from == ""
   # chart_values may be unknown during the plan, so they must not decide which resources exist.
-  own_url       = try(coalesce([for values in local.overrides : try(values.archive.url, "")]...), local.archive_url)
-  is_overridden = anytrue([for values in local.overrides : can(values.archive.url) || can(values.image.tag) || can(values.image.tags.client) || can(values.image.digests.client) || can(values.serviceAccount.existing.catalog)])
-  if_exists_values = !local.restore_if_exists ? [] : [yamlencode({
-    restore = { ifExists = coalesce(var.restore_if_exists, !local.is_overridden) }
-  })]
-  # An account can have only one role, so a user's own account gets this one only on request.
-  restore_account = local.restores_own && var.restore_if_exists == null ? "${local.fullname}-catalog" : local.accounts.catalog
+  own_url = try(coalesce([for values in local.overrides : try(values.archive.url, "")]...), local.archive_url)
+  # An account can have only one role, and that of the archivers can already read their archive.
+  restore_account = local.restores_own && local.accounts.catalog == local.accounts.archive ? "${local.fullname}-catalog" : local.accounts.catalog
 
   restore_values = var.restore_from == "" ? [] : [yamlencode({
     archive = { region = var.region }
@@ -28,7 +22,7 @@ locals {
   })]
 
   # Without s3:DeleteObjectVersion, whatever an archiver deletes or overwrites can be recovered.
-  archive_users = toset(compact([local.archive ? "archive" : "", local.restores_own || var.restore_from != "" ? "restore" : ""]))
+  archive_users = toset(compact([local.archive ? "archive" : "", local.archive || var.restore_from != "" ? "restore" : ""]))
   archive_access = {
     archive = { account = local.accounts.archive, url = local.archive_url, actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"] }
     restore = { account = local.restore_account, url = trimsuffix(local.restores_own ? local.own_url : var.restore_from, "/"), actions = ["s3:GetObject"] }

@@ -46,11 +46,11 @@ aws-e2e: ## Run the scenarios on EKS; save logs and report in output/ (ARGS="1-1
 	@$(AWS) e2e $(AWS_OPTIONS) $(CHART_OPTIONS) $(call option,ARGS,--args)
 
 .PHONY: aws-down
-aws-down: ## Destroy the environment and its data, and list leftovers (KEEP_STATE=1)
+aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_STATE=1)
 	@$(AWS) down $(AWS_OPTIONS) $(call brake,KEEP_STATE,--keep-state)
 
 .PHONY: aws-all
-aws-all: $(if $(call brake,DRY_RUN,1),,$(READY)) ## Create an environment, run the scenarios, and always destroy it (SPREAD=nodes ARGS=)
+aws-all: $(if $(call brake,DRY_RUN,1),,$(READY)) ## Create an environment, run the scenarios, and always destroy it with its data (SPREAD=nodes ARGS=)
 	@$(AWS) all $(AWS_OPTIONS) $(CHART_OPTIONS) $(call option,ARGS,--args)
 
 .PHONY: terraform-check

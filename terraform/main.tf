@@ -23,7 +23,6 @@ locals {
   origin_suffix    = { new = " (0.5.0 defaults)${local.archive_suffix}", duplicate = " (duplicate)" }
   predates_store   = !endswith(aws_kms_key.this.description, local.store_suffix)
   predates_archive = !endswith(aws_kms_key.this.description, local.archive_suffix)
-  predates_restore = !endswith(aws_kms_key.this.description, local.origin_suffix.new)
   is_duplicate     = endswith(aws_kms_key.this.description, local.origin_suffix.duplicate)
 }
 

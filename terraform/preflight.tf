@@ -27,7 +27,7 @@ data "aws_ec2_instance_type_offerings" "node" {
 # Helm would otherwise reject a mistake in chart_values only after the cluster has been created.
 data "helm_template" "chart_values" {
   provider = helm.offline
-  count    = local.install_store && local.is_new && (length(concat(var.chart_values, local.restore_values)) > 0 || var.restore_if_exists == true) ? 1 : 0
+  count    = local.install_store && local.is_new && length(concat(var.chart_values, local.restore_values)) > 0 ? 1 : 0
 
   name         = "emporium"
   namespace    = local.namespace
@@ -42,7 +42,6 @@ data "helm_template" "chart_values" {
       archive  = { url = local.archive ? "s3://backups/archive" : "" }
     })],
     local.restore_values,
-    local.if_exists_values,
     local.tls_values,
     var.chart_values,
   )
@@ -95,6 +94,11 @@ resource "terraform_data" "check_environment" {
     precondition {
       condition     = !(local.install_store && local.is_new && var.image_tag != "" && var.image_registry == "")
       error_message = "image_tag \"${var.image_tag}\" cannot be in the repositories of a new environment. Set image_registry too, or unset image_tag to build the images."
+    }
+
+    precondition {
+      condition     = var.restore_if_exists != false || !local.archive
+      error_message = "restore_if_exists cannot be false: an empty store would sell the archived stock again. Remove the variable."
     }
   }
 }
@@ -184,6 +188,11 @@ resource "terraform_data" "check_shop" {
       condition     = !local.public_shop || var.shop_host == "" || var.shop_zone != "" || var.load_balancer_controller
       error_message = "Nothing would serve https://${var.shop_host}/. Set shop_zone to its Route 53 zone, load_balancer_controller = true for an ALB Ingress, or public_shop = false for your own Ingress."
     }
+
+    precondition {
+      condition     = !local.install_store || local.edition != "shop" || local.service_type != "LoadBalancer" || local.has_certificate
+      error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
+    }
   }
 }
 
@@ -201,13 +210,6 @@ locals {
 }
 
 # Unlike a precondition, a check only warns.
-check "shop_uses_https" {
-  assert {
-    condition     = !local.install_store || local.edition != "shop" || local.service_type != "LoadBalancer" || local.has_certificate
-    error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
-  }
-}
-
 check "shop_allowed_cidrs_apply" {
   assert {
     condition     = var.shop_allowed_cidrs == null || var.public_shop != false

@@ -51,7 +51,6 @@ locals {
     ],
     local.archive_values,
     local.restore_values,
-    local.if_exists_values,
     local.tls_values,
     var.chart_values,
   )

@@ -332,19 +332,19 @@ variable "spread" {
 }
 
 variable "archive" {
-  description = "Archive the store continuously to a versioned S3 bucket. Null means true, unless `backup_bucket` is false or the environment was created before 0.3.0."
+  description = "Archive the store continuously to a versioned S3 bucket. A store that loses its volumes is restored from it. Null means true, unless the environment was created before 0.3.0."
   type        = bool
   default     = null
 }
 
 variable "backup_bucket" {
-  description = "True writes daily backup files to the S3 bucket. False means no bucket, unless `archive` is true. A bucket that is no longer used stays in the account."
+  description = "Also write daily backup files to the S3 bucket. A bucket that is no longer used stays in the account."
   type        = bool
   default     = null
 }
 
 variable "restore_if_exists" {
-  description = "Restore the store from its own archive if it loses all volumes. Null means true if the environment has an archive, unless it predates 0.5.0, `image_tag` is set to anything but a version from 0.5.0 on, or `chart_values` pins the client image, or sets `archive.url` or `serviceAccount.existing.catalog`."
+  description = "Has no effect, because an archive implies the restore. False is rejected if there is an archive."
   type        = bool
   default     = null
 }

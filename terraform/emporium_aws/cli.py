@@ -15,6 +15,7 @@ def run_all(env: Environment) -> None:
     if env.resources:
         remedy = "choose another NAME, or run `make aws-down` first"
         raise ToolError(f"{env.title} already exists, and aws-all would destroy it", remedy)
+    env.set_defaults({"keep_data": False})
     env.runner.require("kubectl", "helm")
     push.builder(env)
     if not deploy.plan(env).get("api_allowed_cidrs") and not env.options.dry_run:

@@ -12,9 +12,9 @@ from emporium_tools.errors import ToolError
 ESSENTIAL = {"aws_vpc", "aws_eks_cluster", "aws_kms_key", "aws_ecr_repository", "helm_release"}
 STORE = {"module.store", "module.images", "aws_route53_record.shop"}
 STORE_VARIABLES = {
-    *("chart_values", "spread", "image_registry", "image_tag", "keep_data", "backup_bucket"),
+    *("chart_values", "spread", "image_registry", "image_tag", "backup_bucket"),
     *("public_shop", "shop_host", "shop_zone", "shop_allowed_cidrs", "tune_load_balancer"),
-    *("archive", "restore_from", "restore_until", "restore_history", "restore_if_exists"),
+    *("archive", "restore_from", "restore_until", "restore_history"),
 }
 VALUES_HEADER = "# From make aws-install VALUES=\n"
 

@@ -29,7 +29,8 @@ def _destroy(env: Environment) -> None:
     env.set_defaults({"api_allowed_cidrs": []} | env.inputs)
     env.set_defaults({"install_store": env.manages("module.store"), "check_account": False})
     keep_data = bool(env.evaluate("var.keep_data"))
-    data = "are kept and billed (keep_data)" if keep_data else "are DELETED with all orders"
+    kept = "are kept and billed; to delete them, set keep_data = false in VARS"
+    data = kept if keep_data else "are DELETED with all orders"
     env.confirm(f"This destroys {env.title}.\nAny volumes, backups and archives {data}.")
     env.options.yes = True
     destroy = ("destroy", "-auto-approve", "-lock-timeout=60s", *env.arguments)

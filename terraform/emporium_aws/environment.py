@@ -39,9 +39,6 @@ class Environment:
         if self.place.exists() and not options.dry_run:
             self._check_identity(options.name, **json.loads(self.place.read_bytes()))
         self.init()
-        # aws-down deletes data by default. But an unfinished destroy has lost the record of
-        # keep_data, unlike a new or 0.1.0 state, which has no terraform_data and never had one.
-        self.set_defaults({"keep_data": bool(self.attributes("terraform_data"))})
 
     def init(self) -> None:
         """Connect to the state, and read it."""
@@ -63,6 +60,8 @@ class Environment:
         self.inputs: dict[str, Any] = {}
         for record in self.attributes("terraform_data", "inputs"):
             self.inputs = json.loads(record["triggers_replace"]["value"])
+        self.inputs.pop("keep_data", None)  # only the run that destroys may consent to a deletion
+        self.inputs.pop("restore_if_exists", None)  # a recorded `false` would fail every plan
 
     def attributes(self, kind: str, name: str = "") -> list[dict[str, Any]]:
         """The attributes of the state's resources of one type."""

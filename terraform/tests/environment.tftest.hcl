@@ -85,13 +85,13 @@ run "arm64_without_types_gets_a_small_graviton" {
   command = plan
 
   variables {
-    architecture  = "arm64"
-    backup_bucket = false
+    architecture = "arm64"
+    archive      = false
   }
 
   assert {
     condition     = output.backup_bucket == null && output.archive_url == null
-    error_message = "backup_bucket = false must still mean no bucket"
+    error_message = "without an archive or daily backups, there is no bucket"
   }
 
   assert {

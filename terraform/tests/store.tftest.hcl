@@ -69,20 +69,38 @@ run "the_chart_accepts_valid_values" {
   }
 }
 
-run "another_archive_is_not_restored_by_default" {
+run "another_archive_is_restored_too" {
   command = plan
 
   variables {
-    chart_values = ["archive: {url: 's3://other'}"]
+    chart_values = ["archive: {url: 's3://other/shop/'}"]
   }
 
   assert {
-    condition     = !strcontains(data.helm_template.chart_values[0].manifest, "RESTORE_IF_EXISTS")
-    error_message = "the first installation would never start"
+    condition     = strcontains(data.helm_template.chart_values[0].manifest, "RESTORE_IF_EXISTS")
+    error_message = "an empty store would sell the archived stock again"
+  }
+
+  assert {
+    condition     = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement[1].Resource == "arn:aws:s3:::other/shop/*"
+    error_message = "the catalog must be able to read the archive that is in use"
   }
 }
 
-run "an_own_account_gets_no_second_role" {
+run "an_own_account_can_read_the_archive" {
+  command = plan
+
+  variables {
+    chart_values = ["serviceAccount: {existing: {catalog: mine}}"]
+  }
+
+  assert {
+    condition     = aws_eks_pod_identity_association.archive["restore"].service_account == "mine"
+    error_message = "the catalog could not start"
+  }
+}
+
+run "the_archivers_account_gets_no_second_role" {
   command = plan
 
   variables {
@@ -90,12 +108,12 @@ run "an_own_account_gets_no_second_role" {
   }
 
   assert {
-    condition     = aws_eks_pod_identity_association.archive["restore"].service_account != "shared" && !yamldecode(local.if_exists_values[0]).restore.ifExists
+    condition     = aws_eks_pod_identity_association.archive["restore"].service_account != "shared"
     error_message = "EKS would reject the second association"
   }
 }
 
-run "an_unknown_image_is_not_asked_to_restore" {
+run "a_custom_image_can_read_the_archive" {
   command = plan
 
   variables {
@@ -104,8 +122,55 @@ run "an_unknown_image_is_not_asked_to_restore" {
   }
 
   assert {
-    condition     = length(local.if_exists_values) == 0
-    error_message = "the first installation would never start"
+    condition     = keys(aws_iam_role.archive) == ["archive", "restore"]
+    error_message = "the catalog could not start"
+  }
+}
+
+run "the_restore_cannot_be_turned_off" {
+  command = plan
+
+  variables {
+    restore_if_exists = false
+  }
+
+  expect_failures = [terraform_data.check_environment]
+}
+
+run "the_archive_does_not_depend_on_daily_backups" {
+  command = plan
+
+  variables {
+    backup_bucket = false
+  }
+
+  assert {
+    condition     = output.archive_url == "s3://backups/archive"
+    error_message = "only archive = false may end the archive"
+  }
+}
+
+run "a_shop_over_plain_http_is_rejected" {
+  command = plan
+
+  variables {
+    chart_values = ["edition: toys", "edition: shop"]
+  }
+
+  expect_failures = [terraform_data.check_shop]
+}
+
+run "an_unpublished_shop_needs_no_certificate" {
+  command = plan
+
+  variables {
+    public_shop  = false
+    chart_values = ["edition: shop"]
+  }
+
+  assert {
+    condition     = can(regex("EMPORIUM_PRIVATE\"\\s+value: \"true\"", data.helm_template.chart_values[0].manifest))
+    error_message = "a shop must be private by default"
   }
 }
 
@@ -138,7 +203,7 @@ run "one_variable_gives_a_reachable_store" {
   }
 
   assert {
-    condition     = anytrue([for values in local.values : try(yamldecode(values).restore.ifExists, false)]) && aws_eks_pod_identity_association.archive["restore"].service_account == "emporium-catalog"
+    condition     = aws_eks_pod_identity_association.archive["restore"].service_account == "emporium-catalog"
     error_message = "a new environment must restore its own archive"
   }
 
@@ -156,16 +221,14 @@ run "one_variable_gives_a_reachable_store" {
   }
 }
 
-run "a_shop_over_plain_http_is_a_warning" {
+run "customers_get_their_own_range" {
   command = plan
 
   variables {
     shop_allowed_cidrs = ["0.0.0.0/0"]
     cert_manager       = false
-    chart_values       = ["edition: toys", "edition: shop"]
+    chart_values       = ["edition: toys"]
   }
-
-  expect_failures = [check.shop_uses_https]
 
   assert {
     condition     = yamldecode(local.exposure_values[0]).frontend.service.loadBalancerSourceRanges == ["0.0.0.0/0"] && one(local.allowed_cidrs) == "11.22.33.0/24"
@@ -356,33 +419,13 @@ run "release_0_4_0_created_the_environment" {
   }
 }
 
-run "an_environment_of_0_4_0_keeps_its_values" {
+run "an_environment_of_0_4_0_can_read_its_archive" {
   command   = plan
   state_key = "0.4.0"
 
   assert {
-    condition     = keys(aws_iam_role.archive) == ["archive"] && length(local.if_exists_values) == 0
-    error_message = "it must keep its archive, and get no restore"
-  }
-}
-
-run "an_environment_of_0_4_0_can_opt_in" {
-  command   = plan
-  state_key = "0.4.0"
-
-  variables {
-    restore_if_exists = true
-    chart_values      = ["archive: {url: 's3://other/shop/'}"]
-  }
-
-  assert {
-    condition     = jsondecode(aws_iam_role_policy.archive["restore"].policy).Statement[1].Resource == "arn:aws:s3:::other/shop/*"
-    error_message = "the catalog must be able to read the archive that is in use"
-  }
-
-  assert {
-    condition     = keys(aws_iam_role.archive) == ["archive", "restore"] && strcontains(data.helm_template.chart_values[0].manifest, "RESTORE_IF_EXISTS")
-    error_message = "it must get the restore and its role"
+    condition     = keys(aws_iam_role.archive) == ["archive", "restore"]
+    error_message = "its catalog could not start"
   }
 }
 

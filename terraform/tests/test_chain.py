@@ -27,7 +27,7 @@ def planned_variables(checkout):
 def test_the_targets_in_order(checkout, stand_in, tmp_path):
     """They share plain Terraform's state, and later targets need no VARS."""
     make = checkout.make
-    checkout.write("my.tfvars", RANGE + "backup_bucket = true\nkeep_data = true\n")
+    checkout.write("my.tfvars", RANGE + "backup_bucket = true\n")
     assert "t3.medium" in make("aws-up", "VARS=my.tfvars", "YES=1").partition("USD per month")[2]
     assert checkout.terraform("output", "-raw", "cluster_name") == "emporium"
 
@@ -99,7 +99,8 @@ def test_a_named_environment_with_s3_state(checkout, stand_in):
     assert "YES=1" in make("aws-down", code=2)
     assert stand_in.ask("eks", "list-clusters")["clusters"] == ["second"]
 
-    make("aws-down", "YES=1", "KEEP_STATE=1")
+    checkout.write("my.tfvars", "keep_data = false")
+    make("aws-down", "YES=1", "KEEP_STATE=1", "VARS=my.tfvars")
     (bucket,) = stand_in.ask("s3api", "list-buckets")["Buckets"]
     assert bucket["Name"].startswith("second-state-")
     make("aws-down", "YES=1")
@@ -115,6 +116,7 @@ def test_aws_all_destroys_its_environment_after_a_failure(checkout, stand_in):
     checkout.write("my.tfvars", RANGE)
     assert "no image" in checkout.make("aws-all", "VARS=my.tfvars", "YES=1", code=2)
     assert checkout.terraform("state", "list") == ""
+    assert stand_in.ask("s3api", "list-buckets")["Buckets"] == []
 
 
 @pytest.mark.long

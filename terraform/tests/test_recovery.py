@@ -14,7 +14,7 @@ LOG_GROUP = "--log-group-name=/aws/eks/emporium/cluster"
 
 def test_a_failed_creation_is_resumed(checkout, stand_in):
     """It fails on a leftover log group, is interrupted, and still ends with its first cluster."""
-    variables = RANGE + "install_store = false\nkeep_data = false\npublic_shop = false\n"
+    variables = RANGE + "install_store = false\npublic_shop = false\n"
     checkout.write("terraform/terraform.tfvars", variables + "cert_manager = false")
     stand_in.ask("logs", "create-log-group", LOG_GROUP)
     assert "ResourceAlreadyExistsException" in checkout.make("aws-up", "YES=1", code=2)

@@ -65,8 +65,8 @@ def test_apply_and_destroy(checkout, stand_in, options, keep_data):
     } <= set(checkout.changes("plan"))
 
     checkout.write("terraform/a.auto.tfvars", f"install_store=false\n{options}")
-    terraform("apply", "-auto-approve")
-    terraform("plan", "-detailed-exitcode")
+    terraform("apply", "-auto-approve", "-var=keep_data=false")
+    terraform("plan", "-detailed-exitcode", "-var=keep_data=false")
     (bucket,) = buckets(stand_in)
     stand_in.ask("s3api", "put-object", "--bucket", bucket, "--key=backup")
     stand_in.ask("s3api", "delete-object", "--bucket", bucket, "--key=deleted é+")
@@ -82,9 +82,7 @@ def test_apply_and_destroy(checkout, stand_in, options, keep_data):
     leave_security_group(stand_in, outputs["vpc_id"]["value"])
     other_vpc = stand_in.ask("ec2", "create-vpc", "--cidr-block=10.0.0.0/16")["Vpc"]["VpcId"]
     unrelated = leave_security_group(stand_in, other_vpc)
-    # An unfinished destroy has removed the record of keep_data, so aws-down must assume true.
-    terraform("state", "rm", "terraform_data.inputs")
-    if not options:
+    if not options:  # the last apply cannot consent to a deletion
         assert "are kept" in checkout.make("aws-down", code=2)
 
     output = terraform("destroy", "-auto-approve", f"-var=keep_data={keep_data}")
@@ -135,9 +133,7 @@ def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release
         ]
     if release == "b93e8d8":  # the other state is destroyed exactly as its release wrote it
         checkout.make("aws-up", "YES=1")
-        checkout.terraform(
-            "plan", "-detailed-exitcode", "-var=install_store=false", "-var=keep_data=false"
-        )
+        checkout.terraform("plan", "-detailed-exitcode", "-var=install_store=false")
 
     (vpc,) = (arn.rpartition("/")[2] for arn in stand_in.tagged("emporium") if ":vpc/" in arn)
     leave_security_group(stand_in, vpc)
@@ -178,8 +174,8 @@ def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tm
 
 
 @pytest.mark.long
-def test_an_environment_of_0_3_0_loses_only_its_unused_role(checkout, stand_in, tmp_path):
-    """It keeps its archive. With daily backups, it would keep the role too."""
+def test_an_environment_of_0_3_0_changes_only_its_roles(checkout, stand_in, tmp_path):
+    """The catalog gets one to read the archive. Only daily backups keep the backup Job's role."""
     old = Checkout(copy(tmp_path / "old", releases.checkout("5968580d")), checkout.environment)
     for each in (old, checkout):
         each.write("terraform/terraform.tfvars", RANGE + "install_store=false")
@@ -189,7 +185,8 @@ def test_an_environment_of_0_3_0_loses_only_its_unused_role(checkout, stand_in, 
     checkout.terraform("plan", "-out=plan")
     kinds = ("iam_role", "iam_role_policy", "eks_pod_identity_association")
     role = {f"module.backup[0].aws_{kind}.this[0]" for kind in kinds}
-    assert set(checkout.changes("plan")) - {"terraform_data.inputs"} == role
+    restore = {f'aws_{kind}.archive["restore"]' for kind in kinds}
+    assert set(checkout.changes("plan")) - {"terraform_data.inputs"} == role | restore
     checkout.terraform("plan", "-out=plan", "-var=backup_bucket=true")
     changes = checkout.changes("plan")
     assert [changes[address]["actions"] for address in role & set(changes)] == [["update"]]

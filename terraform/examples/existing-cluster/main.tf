@@ -57,7 +57,6 @@ module "store" {
     })],
     var.archive_url == "" ? [] : [yamlencode({
       archive = { url = var.archive_url, region = "us-east-1" }
-      restore = { ifExists = true }
     })],
   )
 }
