@@ -10,6 +10,7 @@ are absent. Every template starts by restoring them. Templates cannot read value
 {{- fail "podSecurityContext is null: it must be a map. To remove a field, set that field to null" -}}
 {{- end -}}
 {{- include "emporium.dropReleasedDnsDefault" .Values.networkPolicy -}}
+{{- include "emporium.dropReleasedReadinessDefault" (.Values.probes | default dict) -}}
 {{- $defaults := .Files.Get "defaults.json" | mustFromJson -}}
 {{- /* If other keys are absent too, the section was added to reused values and never had resources. */ -}}
 {{- if and .Values.archive (lt (len (omit .Values.archive "resources")) (len (omit $defaults.archive "resources"))) -}}
@@ -27,6 +28,14 @@ Its reused defaults lack dnsPorts, which distinguishes them from the same select
 {{- $released := `[{"namespaceSelector":{"matchLabels":{"kubernetes.io/metadata.name":"kube-system"}}}]` -}}
 {{- if and (not .dnsPorts) (eq (toJson .dnsTo) $released) -}}
 {{- $_ := unset . "dnsTo" -}}
+{{- end -}}
+{{- end }}
+
+{{/* Charts up to 0.7.0 made a pod unready after 2 s. On Kubernetes 1.37, a short stall during a rollout
+then replaces a whole group, so reused values must not keep that default. */}}
+{{- define "emporium.dropReleasedReadinessDefault" -}}
+{{- if eq (toJson .readiness) `{"failureThreshold":2,"periodSeconds":1,"timeoutSeconds":2}` -}}
+{{- $_ := unset . "readiness" -}}
 {{- end -}}
 {{- end }}
 

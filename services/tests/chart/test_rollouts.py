@@ -12,6 +12,7 @@ import pytest
 from tests.support.chart import COMPONENT, Document, of_kind, render
 
 ROLES = ("catalog", "order", "frontend")
+RELEASED_PROBE = {"periodSeconds": 1, "timeoutSeconds": 2, "failureThreshold": 2}
 
 
 @dataclass(eq=False)
@@ -22,11 +23,16 @@ class Pod:
     failed_probes: int = 0
 
 
-@pytest.fixture(scope="module")
-def specs() -> dict[str, Document]:
-    """The default StatefulSets' specifications, by role."""
-    sets = of_kind(render(), "StatefulSet")
+def rendered_specs(readiness: dict[str, int]) -> dict[str, Document]:
+    """The StatefulSets' specifications with these probe values, by role."""
+    sets = of_kind(render(values={"probes": {"readiness": readiness}}), "StatefulSet")
     return {each["metadata"]["labels"][COMPONENT]: each["spec"] for each in sets}
+
+
+@pytest.fixture(scope="module", params=[{}, RELEASED_PROBE], ids=["default", "reused"])
+def specs(request) -> dict[str, Document]:
+    """The specifications of a new store, and after an upgrade with `--reuse-values`."""
+    return rendered_specs(request.param)
 
 
 def survivors(spec: Document, stall_s: int) -> int:
@@ -63,3 +69,8 @@ def test_a_stall_does_not_spread_a_broken_revision(specs, role, stall_s):
 def test_a_lasting_fault_still_makes_pods_unready(specs, role):
     """Services and disruption budgets need to know. The controller then replaces the pods."""
     assert survivors(specs[role], 35) == 0
+
+
+def test_another_threshold_is_kept():
+    """Only the default of earlier charts counts as unset."""
+    assert survivors(rendered_specs({"failureThreshold": 3})["order"], 4) == 0
