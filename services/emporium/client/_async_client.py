@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Self
 
 from emporium.client._base_client import BaseClient
 from emporium.client._operations import Operations, awaitable
-from emporium.client.feed import AsyncEventIterator
+from emporium.client._paths import text_of
+from emporium.client.feed import END, AsyncEventIterator
 
 if TYPE_CHECKING:
     from emporium.client._transports.async_transport import AsyncTransport
@@ -45,7 +46,10 @@ class AsyncClient(BaseClient["AsyncTransport"]):
     def events(
         self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
     ) -> AsyncEventIterator:
-        """Like `Client.events`, for `async for`."""
+        """Like `Client.events`, for `async for`. This call is not awaited, so it cannot find the
+        end of the feed, and raises ValueError for `after="end"`."""
+        if text_of(after) == END:
+            raise ValueError('pass `(await client.read_events("end")).next` instead of "end"')
         read = partial(self.read_events, deadline_s=deadline_s)
         return AsyncEventIterator(read, after, follow=follow, retry=follow and deadline_s is None)
 

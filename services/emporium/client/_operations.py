@@ -3,6 +3,7 @@
 import inspect
 from annotationlib import Format
 from collections.abc import Callable, Coroutine, Iterable, Mapping
+from dataclasses import replace
 from functools import partial, update_wrapper
 from http import HTTPStatus
 from typing import Any, Concatenate, Literal, Unpack, cast
@@ -67,9 +68,9 @@ class Operations(Call):
 
     generated_key = ""
 
-    def _key(self, request_id: str | UUID) -> str:
-        self.generated_key = "" if request_id else new_request_id()
-        return key_text(request_id) or self.generated_key
+    def _key(self, request_id: str | UUID | None) -> str:
+        self.generated_key = new_request_id() if request_id is None else ""
+        return self.generated_key or key_text(request_id)
 
     # --- purchases ---
 
@@ -78,7 +79,7 @@ class Operations(Call):
         item: str,
         quantity: int = 1,
         side: str = BUY,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
         """Buy one item, or sell it with `side="sell"`. Keys and retries work as in
@@ -92,7 +93,7 @@ class Operations(Call):
         lines: Cart,
         customer: str = "",
         hold_seconds: int | None = None,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
         **attributes: Unpack[CartKeywords],
     ) -> OrderOutcome:
@@ -117,7 +118,9 @@ class Operations(Call):
         # rejects it instead of placing an anonymous order.
         named = None if customer == "" else customer
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
-        if replaced := attributes.get("replaces_request_id"):
+        if (replaced := attributes.get("replaces_request_id")) is not None:
+            if (refused := rejection(replaced, "replaces_request_id")) is not None:
+                return replace(refused, request_id=key_text(request_id))
             attributes["replaces_request_id"] = key_text(replaced)
         body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
         judge, key = partial(outcomes.of_cart, body), self._key(request_id)
@@ -126,7 +129,7 @@ class Operations(Call):
         )
 
     async def confirm(
-        self, number: int, request_id: str | UUID = "", deadline_s: float | None = None
+        self, number: int, request_id: str | UUID | None = None, deadline_s: float | None = None
     ) -> OrderOutcome:
         """Confirm a held order. The call is safe to repeat. Pass the order's own key as
         `request_id`, because after a restore the number alone may name another order. A wrong key
@@ -137,7 +140,7 @@ class Operations(Call):
     async def cancel(
         self,
         number: int,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
         *,
         if_state: Literal["held", "confirmed"] | None = None,
@@ -154,15 +157,13 @@ class Operations(Call):
         number: int,
         action: str,
         state: str,
-        request_id: str | UUID,
+        request_id: str | UUID | None,
         deadline_s: float | None,
         **body: object,
     ) -> OrderOutcome:
         path = path_to("/v1/orders/{}/{}", number, action, **_naming(request_id))
         judge = partial(outcomes.of_transition, number, state)
-        return await self._decide(
-            "POST", path, _given(**body), judge, key_text(request_id), deadline_s
-        )
+        return await self._decide("POST", path, _given(**body), judge, request_id, deadline_s)
 
     async def buy_at(
         self,
@@ -170,7 +171,7 @@ class Operations(Call):
         path: str,
         body: Mapping[str, Any] | None,
         judge: Judge,
-        request_id: str | UUID,
+        request_id: str | UUID | None,
         deadline_s: float | None,
     ) -> PurchaseOutcome:
         """Send a purchase to `path`, and retry until `judge` finds its outcome in a response."""
@@ -185,15 +186,16 @@ class Operations(Call):
         path: str,
         body: Mapping[str, Any] | None,
         judge: Callable[[HttpAnswer, str], Decision | None],
-        request_id: str,
+        key: str | UUID | None,
         deadline_s: float | None,
         *,
         may_be_used: bool = False,
     ) -> Decision | Refused | Unknown:
         """Retry an order write until the store decides it. `may_be_used` means that an earlier call
         may have bought with the key."""
-        if refused := rejection(request_id):
+        if (refused := rejection(key)) is not None:
             return refused
+        request_id = key_text(key)
         in_doubt = False  # whether an attempt of this call may have taken effect
 
         def settle(answer: HttpAnswer | None) -> Decision | HttpAnswer | None:
@@ -238,7 +240,7 @@ class Operations(Call):
         the store knows no decision yet, so a request in flight may still succeed. Raises
         StoreError."""
         request_id = key_text(request_id)
-        if refused := rejection(request_id):
+        if (refused := rejection(request_id)) is not None:
             return refused
         self.limit(deadline_s)
         found = (await self._answer_to(path_to(_PURCHASES, request_id))).body
@@ -335,7 +337,7 @@ class Operations(Call):
         return found[:limit]
 
     async def order(
-        self, number: int, deadline_s: float | None = None, request_id: str | UUID = ""
+        self, number: int, deadline_s: float | None = None, request_id: str | UUID | None = None
     ) -> Order | None:
         """Read an order, or return None if it does not exist. A private order needs its
         `request_id` or a token. Raises StoreError."""
@@ -453,7 +455,7 @@ class Operations(Call):
         topic: str | None = None,
         on_sale: bool | None = None,
         limit_per_customer: int | None = None,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
         **attributes: Unpack[ItemKeywords],
     ) -> ReadItem:
@@ -471,7 +473,7 @@ class Operations(Call):
     async def create_items(
         self,
         items: Iterable[Mapping[str, Any]],
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Add all items or none. Each is a dict of the item fields of `create_item`."""
@@ -480,7 +482,7 @@ class Operations(Call):
     async def change_items(
         self,
         items: Iterable[Mapping[str, Any]],
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Change all items or none. Each is a dict with `item` and the fields of `change` to
@@ -492,7 +494,7 @@ class Operations(Call):
         item: str,
         price: int | None = None,
         restock: int | None = None,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
         *,
         stock: int | None = None,
@@ -523,7 +525,7 @@ class Operations(Call):
         self,
         method: str,
         items: Iterable[Mapping[str, Any]],
-        request_id: str | UUID,
+        request_id: str | UUID | None,
         deadline_s: float | None,
     ) -> list[ReadItem]:
         body = {"items": list(items)}
@@ -538,13 +540,13 @@ class Operations(Call):
         path: str,
         body: Mapping[str, Any],
         subject: str,
-        request_id: str | UUID,
+        request_id: str | UUID | None,
         deadline_s: float | None,
     ) -> dict[str, Any]:
         key, may_be_used = self._key(request_id), bool(request_id)
         in_doubt = False  # whether an attempt of this call may have taken effect
         verb = "created" if method == "POST" else "changed"
-        if refused := rejection(key):
+        if (refused := rejection(key)) is not None:
             raise RejectedError(f"{subject} was not {verb}: {refused.detail}", refused.reason)
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
@@ -648,9 +650,9 @@ def _is_transient(answer: HttpAnswer) -> bool:
     return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
 
 
-def _naming(request_id: str | UUID) -> dict[str, str]:
+def _naming(request_id: str | UUID | None) -> dict[str, str]:
     """The query parameter with an order's key."""
-    return {"request_id": key_text(request_id)} if request_id else {}
+    return {} if request_id is None else {"request_id": key_text(request_id)}
 
 
 def _given(**fields: object) -> dict[str, Any]:

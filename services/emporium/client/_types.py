@@ -12,6 +12,7 @@ if TYPE_CHECKING:
         "order.confirmed",
         "order.cancelled",
         "order.expired",
+        "order.replaced",
         "item.created",
         "item.changed",
     ]

@@ -1,4 +1,4 @@
-"""The `unwrap` method of the outcomes that represent an order: `Order` and `Recorded`."""
+"""The truth value and `unwrap` of `Order` and `Recorded`."""
 
 from typing import TYPE_CHECKING, Self
 
@@ -14,6 +14,14 @@ class Placed:
         number: int
         request_id: str
         state: OrderState
+
+    def __bool__(self) -> bool:
+        """True if `unwrap` returns the order, and False if it raises RejectedError."""
+        try:
+            self.unwrap()
+        except RejectedError:
+            return False
+        return True
 
     def unwrap(self) -> Self:
         """This order, if it is held or confirmed, or if `cancel` returned it. Otherwise raises

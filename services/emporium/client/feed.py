@@ -15,14 +15,15 @@ from emporium.client.errors import NoAnswerError, StoreError
 from emporium.client.orders import Order, order_from
 
 FOLLOW_WAIT_S = 10
+END = "end"
 
 
 @loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Event:
     """A change, with the resulting `order` or `item`. `type` is `order.held`, `order.confirmed`,
-    `order.cancelled`, `order.expired`, `item.created` or `item.changed`. `previous_state` is the
-    order's state before the change, or None for a new order."""
+    `order.cancelled`, `order.expired`, `order.replaced`, `item.created` or `item.changed`.
+    `previous_state` is the order's state before the change, or None for a new order."""
 
     id: str
     type: EventType
@@ -41,6 +42,8 @@ class EventPage(NamedTuple):
 
 def event_from(fields: Mapping[str, Any]) -> Event:
     """Build an `Event` from its JSON object in a response."""
+    if fields.get("order") and "used" not in fields["order"]:
+        fields = _upgraded(fields)
     return Event(
         str(fields["id"]),
         fields["type"],
@@ -49,6 +52,18 @@ def event_from(fields: Mapping[str, Any]) -> Event:
         item_from(fields["item"]) if fields.get("item") else None,
         fields.get("previous_state"),
     )
+
+
+def _upgraded(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert an order's event from a frontend of release 0.7.0, which a consumer meets during a
+    rolling upgrade."""
+    order = fields["order"]
+    lines = [line for line in order["lines"] if not line.get("used")]
+    order = order | {"lines": lines, "used": [line for line in order["lines"] if line.get("used")]}
+    if len(lines) == 1:
+        order["item"] = lines[0]["item"]
+    kind = "order.replaced" if order.get("replaced_by") else fields["type"]
+    return {**fields, "type": kind, "order": order}
 
 
 class _Position[Page]:

@@ -10,6 +10,7 @@ from typing import Self
 from emporium.client._async_client import AsyncClient
 from emporium.client._base_client import BaseClient
 from emporium.client._operations import Operations, blocking
+from emporium.client._paths import text_of
 from emporium.client._transports.blocking_transport import BlockingTransport
 from emporium.client.catalog import Availability, ReadItem
 from emporium.client.errors import (
@@ -20,7 +21,7 @@ from emporium.client.errors import (
     RejectedError,
     StoreError,
 )
-from emporium.client.feed import Event, EventIterator, EventPage
+from emporium.client.feed import END, Event, EventIterator, EventPage
 from emporium.client.orders import Line, Order
 from emporium.client.outcomes import Recorded, Refused, Unknown
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
@@ -83,9 +84,10 @@ class Client(BaseClient[BlockingTransport]):
         The deadline and the errors are those of `read_events`, for each page. A follower logs an
         outage as a warning and continues, unless you pass `deadline_s` here.
 
-        With `after="end"`, the iterator finds the end on its first read, and its `cursor` is "end"
-        until then. To fix the position now, or to save it, use `read_events("end").next`."""
+        With `after="end"`, this call finds the end of the feed, and can raise these errors."""
         read = partial(self.read_events, deadline_s=deadline_s)
+        if text_of(after) == END:
+            after = read(END).next
         return EventIterator(read, after, follow=follow, retry=follow and deadline_s is None)
 
     attempt = blocking(Operations.attempt)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from emporium.client._attribute_fields import received, with_fields
@@ -29,8 +30,8 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 
 
 @loads_old_pickles
-@dataclass(frozen=True, slots=True)
-@with_fields(EXTENDED_ORDER_ATTRIBUTES, compare=False)
+@dataclass(frozen=True, slots=True, eq=False)
+@with_fields(EXTENDED_ORDER_ATTRIBUTES)
 class Order(Placed):
     """An order, whose `state` is `held`, `confirmed`, `cancelled` or `expired`. The state of an
     order from `buy` is `unknown` if it is read while the catalog is unavailable.
@@ -43,36 +44,56 @@ class Order(Placed):
       event feed.
     - `total` is in cents, and times are RFC 3339.
 
-    `==` compares only the first five fields, so it ignores the state, customer and lines."""
+    As the outcome of a write, it is true if it is held or confirmed, or if `cancel` returned it.
+    `==` compares the first five fields, the state and the lines."""
 
     number: int
     request_id: str = field(repr=False)  # a credential, which must stay out of logs
     item: str
     quantity: int
     side: str
-    # Not compared, so that an order still equals one built from the first five fields.
-    state: OrderState = field(default=CONFIRMED, compare=False)
-    customer: str = field(default="", compare=False)
-    lines: tuple[Line, ...] = field(default=(), compare=False)
-    total: int = field(default=0, compare=False)
-    expires_at: str | None = field(default=None, compare=False)
-    committed_at: str = field(default="", compare=False)
-    repeated: bool = field(default=False, compare=False)
-    used: tuple[Line, ...] = field(default=(), compare=False)
+    state: OrderState = CONFIRMED
+    customer: str = ""
+    lines: tuple[Line, ...] = ()
+    total: int = 0
+    expires_at: str | None = None
+    committed_at: str = ""
+    repeated: bool = False
+    used: tuple[Line, ...] = ()
     if TYPE_CHECKING:  # the fields that the decorator adds
         replaces: int | None = None
         replaced_by: int | None = None
         reference: str | None = None
 
+    def __eq__(self, other: object) -> bool:
+        return _compared(self) == _compared(other) if isinstance(other, Order) else NotImplemented
 
-def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
-    """Build an `Order` from its JSON object in a response."""
-    lines = [line for line in fields["lines"] if not line.get("used")]
-    used = [line for line in fields["lines"] if line.get("used")]
-    return Order(
+    def __hash__(self) -> int:
+        return hash(_compared(self))
+
+
+_compared = attrgetter("number", "request_id", "item", "quantity", "side", "state", "lines")
+
+
+class ReadOrder(Order):
+    """An order from a read or an event. It is no outcome, so it is true in any state, and
+    `if event.order:` tests only whether there is an order."""
+
+    __slots__ = ()
+
+    def __bool__(self) -> bool:
+        return True
+
+
+def order_from(
+    fields: Mapping[str, Any], kind: type[Order] = ReadOrder, *, repeated: bool = False
+) -> Order:
+    """Build an order from its JSON object in a response."""
+    lines = fields["lines"]
+    return kind(
         fields["number"],
         fields.get("request_id") or "",
-        lines[0]["item"] if used and len(lines) == 1 else fields.get("item") or "",
+        fields.get("item") or "",
         sum(line["quantity"] for line in lines),
         fields["side"],
         fields.get("state", "unknown"),
@@ -82,7 +103,7 @@ def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
         fields.get("expires_at"),
         fields.get("committed_at", ""),
         repeated,
-        tuple(Line(line["item"], line["quantity"], 0) for line in used),
+        tuple(Line(line["item"], line["quantity"], 0) for line in fields.get("used", ())),
         **received(fields, EXTENDED_ORDER_ATTRIBUTES),
     )
 

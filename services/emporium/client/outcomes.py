@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any, Final, NoReturn, cast
+from typing import Any, Final, Literal, NoReturn, cast
 
 from emporium.client import responses
 from emporium.client._paths import path_to
@@ -35,14 +35,14 @@ class Recorded(Placed):
     side: str
     repeated: bool
     price: int = 0
-    state: OrderState = field(default=CONFIRMED, compare=False)  # a retry can find it cancelled
+    state: OrderState = CONFIRMED  # a retry can find it cancelled
 
 
 @loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A rejected write, which changed nothing. There is one exception: if `confirm` finds the order
-    cancelled, an earlier attempt may have confirmed it before the cancellation.
+    """A rejected write, which changed nothing and is false. If `confirm` finds the order cancelled,
+    however, an earlier attempt may have confirmed it before the cancellation.
 
     `detail` is the message. If a cart's line is the cause, `line` is its position from 0, and
     `item` is its item or an item that it uses. Some reasons set further fields:
@@ -55,10 +55,8 @@ class Refused:
 
     The other reasons are `customer_required`, `line_limit`, `unknown_item`, `unknown_order`,
     `conflict`, `stock_limit` (only from `purchase`), `malformed`, `unauthorized` and
-    `feature_not_enabled`. If you passed a valid key to `buy` or `place_order`, the last two give
-    `Unknown` instead, because an earlier call with that key may have bought. So does `malformed`,
-    unless the store reports that the key has no order. It describes only this request: a different
-    request with the same key can still buy."""
+    `feature_not_enabled`. The last three give `Unknown` instead if an earlier call with your key
+    may have bought. A different request with the same key can still buy after them."""
 
     request_id: str = field(repr=False)
     reason: Reason
@@ -73,6 +71,9 @@ class Refused:
     sale_starts_at: str | None = field(default=None, compare=False)
     sale_ends_at: str | None = field(default=None, compare=False)
 
+    def __bool__(self) -> Literal[False]:
+        return False
+
     def unwrap(self) -> NoReturn:
         """Raises RejectedError."""
         raise RejectedError(self.detail or self.reason, self.reason, self.item)
@@ -83,6 +84,7 @@ class Refused:
 class Unknown:
     """A write that may have succeeded. To find out, repeat the call with this `request_id`.
     `reason` describes the last attempt. This is the only outcome whose `repr` shows the key.
+    Testing its truth raises NoAnswerError.
 
     `status` is the HTTP status if the store rejected that attempt as invalid, and otherwise 0. If
     it is set, stop repeating: correct the cause in `reason`, or look up the key with `purchase`."""
@@ -90,6 +92,9 @@ class Unknown:
     request_id: str
     reason: str
     status: int = field(default=0, compare=False, repr=False, kw_only=True)
+
+    def __bool__(self) -> NoReturn:  # noqa: PLE0304
+        self.unwrap()
 
     def unwrap(self) -> NoReturn:
         """Raises NoAnswerError, which has the key."""
@@ -114,7 +119,7 @@ def of_purchase(
 def of_cart(request: Mapping[str, Any], answer: HttpAnswer, key: str) -> Order | Refused | None:
     """The outcome of `POST /v1/orders` with `lines`."""
     if responses.is_cart(answer, key, request):
-        return order_from(answer.body, repeated=answer.status == HTTPStatus.OK)
+        return order_from(answer.body, Order, repeated=answer.status == HTTPStatus.OK)
     return refused(answer, key) if responses.rejects_key(answer, key) else None
 
 
@@ -126,7 +131,7 @@ def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Orde
         if answer.body.get("state") != state:
             return None
         repeated = state == CANCELLED and answer.headers.get("Emporium-Changed") == "false"
-        mark_as_requested(order := order_from(answer.body, repeated=repeated))
+        mark_as_requested(order := order_from(answer.body, Order, repeated=repeated))
         return order
     if key and answer.body.get("request_id", key) != key:
         return None

@@ -92,7 +92,7 @@ def stock_from_feed(send):
                 stock[event["item"]["item"]] = event["item"]["stock"]
             elif not (event["previous_state"] and event["type"] == "order.confirmed"):
                 returned = event["previous_state"] or event["order"]["side"] == "sell"
-                for line in event["order"]["lines"]:
+                for line in event["order"]["lines"] + event["order"].get("used", []):
                     stock[line["item"]] += line["quantity"] * (1 if returned else -1)
         page = call(send, f"GET /v1/events?after={page['next']}")
     return stock

@@ -73,8 +73,9 @@ export async function follow(after: string): Promise<void> {
       case "order.confirmed":
       case "order.cancelled":
       case "order.expired":
+      case "order.replaced":
         event.order.replaced_by satisfies number | undefined;
-        event.order.lines.filter((line) => !line.used) satisfies Schemas["EventLine"][];
+        event.order.used satisfies Schemas["UsedUnits"][];
         event.previous_state satisfies "held" | "confirmed" | null;
         // @ts-expect-error: an order's event has no item
         event.item.stock;

@@ -175,7 +175,7 @@ class ItemCancellation:
         order, so it must not be guessable. And if a later run reused the key, the store would
         repeat any earlier rejection.
         """
-        number, key, is_held = order.number, order.request_id, order.state == HELD
+        number, key, is_held = order.number, order.request_id or None, order.state == HELD
         if not (kept := self._kept(order)):
             return self._store.cancel(number, key, if_state=HELD if is_held else CONFIRMED)
         return self._store.place_order(
@@ -183,7 +183,7 @@ class ItemCancellation:
             hold_seconds=MAX_HOLD_SECONDS if is_held else None,
             keep_deadline=is_held or None,
             replaces=number,
-            replaces_request_id=key or None,
+            replaces_request_id=key,
         )
 
     def _read(self, number: int) -> Order:

@@ -217,7 +217,7 @@ class ShopModel:
             seats = self._seats(sold, before + 1)
             seats.subtract(self._seats(sold, before))
         else:
-            if event.type != f"order.{subject.state}":
+            if event.type != f"order.{'replaced' if subject.replaced_by else subject.state}":
                 raise IllegalEventError("the type does not match the order's state")
             if event.previous:
                 self._check_transition(event, subject, before)

@@ -47,7 +47,7 @@ class FeedConsumer:
         self.ids.add(event.id)
         if item := event.item:
             self.stock[item.item], self.held[item.item] = stock_of(item), item.held
-        if event.order:
+        if event.order is not None:
             self._apply_order(event.order, event.previous_state)
 
     def _apply_order(self, order: Order, previous: str | None) -> None:

@@ -77,12 +77,12 @@ def _kill_leaders(
     """Kill both leaders while customers are ordering. After the failover, the slow customers
     confirm the holds that they placed under the old leaders."""
     context.cluster.wait_until(
-        lambda: rush.done() or sum(bool(each.order) for each in customers) >= ORDERS_BEFORE_KILL,
+        lambda: rush.done() or _with_orders(customers) >= ORDERS_BEFORE_KILL,
         context.options.load_s,
         f"{ORDERS_BEFORE_KILL} customers have tickets",
     )
     slow = [each for each in customers if each.slow and not each.abandons]
-    holds = sum(bool(each.order) for each in slow)
+    holds = _with_orders(slow)
     context.progress("   killing both leaders")
     with context.outage(kinds.kill(context.cluster), *leaders) as outage:
         context.all_gone(leaders)
@@ -91,6 +91,10 @@ def _kill_leaders(
         rush.result()
         crowd.run(crowd.pay, slow)
     context.all_restarted(outage)
+
+
+def _with_orders(customers: Sequence[Customer]) -> int:
+    return sum(each.order is not None for each in customers)
 
 
 def _sell_out(
@@ -128,7 +132,7 @@ def _check(
     context.evidence("holds were abandoned", expired, f"{expired} of {len(of_sale)}")
     context.evidence("customers reached their limit", limited, f"{limited} rejections")
     context.result.figures.update(
-        customers=sum(bool(each.order or each.rejections) for each in customers),
+        customers=sum(each.order is not None or bool(each.rejections) for each in customers),
         acknowledged=len(of_sale),
         expired=expired,
     )

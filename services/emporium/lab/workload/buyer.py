@@ -93,7 +93,7 @@ class _OpenOrder:
 
     request: dict[str, Any]
     steps: list[str]
-    key: str = ""  # the idempotency key, which the client generates
+    key: str | None = None  # the idempotency key, which the client generates
     number: int = 0
     due: float = 0.0
 

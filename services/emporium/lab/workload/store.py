@@ -74,7 +74,7 @@ class Store(Client):
         item: str,
         quantity: int = 1,
         side: str = BUY,
-        request_id: str | UUID = "",
+        request_id: str | UUID | None = None,
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
         """Buy or sell an item, and record all attempts as one operation of the history."""
@@ -97,7 +97,7 @@ class Store(Client):
 
         invoked = history.now_ns()
         path = path_to("/buy", item_number=item)
-        outcome = run(self._new_call().buy_at("GET", path, None, judge, "", deadline_s))
+        outcome = run(self._new_call().buy_at("GET", path, None, judge, None, deadline_s))
         self._record_purchase(outcome, invoked, item, 1, BUY)
         return outcome
 

@@ -46,17 +46,16 @@ def test_both_clients_get_a_cursor_for_another_frontend(store, client):
 
     async def start():
         async with AsyncClient(store.frontends()[:1], **options) as other:
-            feed = other.events("end")
-            assert [event async for event in feed] == []
-            return feed.cursor, (await other.read_events("end", wait_s=60)).next
+            with pytest.raises(ValueError, match="read_events"):
+                other.events("end")
+            return (await other.read_events("end", wait_s=60)).next
 
     with Client(store.frontends()[:1], **options) as other:
         feed = other.events("end")
-        assert list(feed) == []
-        cursors = [feed.cursor, other.read_events("end").next, *asyncio.run(start())]
+        cursors = [feed.cursor, other.read_events("end").next, asyncio.run(start())]
         later = [buy(client), buy(client)]
         assert numbers(feed) == later
-    assert [numbers(client.events(cursor)) for cursor in cursors] == [later] * 4
+    assert [numbers(client.events(cursor)) for cursor in cursors] == [later] * 3
 
 
 def test_the_command_prints_a_cursor_to_resume_with(run, store, client):

@@ -31,6 +31,7 @@ from emporium.lab.checkers.shop_history import (
     SeenOrder,
 )
 from emporium.roles.frontend.api.routes.availability import availability
+from emporium.roles.frontend.events.pages import type_of
 from tests.simulation.world import NANOSECONDS, SimulationFailure
 
 CONFLICTS = (orders.PurchaseConflict, catalog.TakeConflict)
@@ -109,7 +110,7 @@ def events_of(entry, key=""):
         kind = "item.changed" if change.action == CHANGED else "item.created"
         return [Event(kind, entry.stamp, _item(item), key=key) for item in change.items]
     order = dataclasses.replace(_order(as_ordered(change)), used=_lines(used_lines(change)))
-    return [Event(f"order.{change.state}", entry.stamp, order, change.previous, key)]
+    return [Event(type_of(change), entry.stamp, order, change.previous, key)]
 
 
 def _availability(item, offers):

@@ -104,7 +104,7 @@ def test_a_long_poll_takes_no_connection_from_orders(stalled):
     asyncio.run(buy())
 
 
-@pytest.mark.parametrize("own_key", ["", "the-key-that-the-caller-has"])
+@pytest.mark.parametrize("own_key", [None, "the-key-that-the-caller-has"])
 def test_a_cancellation_logs_the_key_that_would_be_lost(stalled, caplog, own_key):
     """It logs neither the caller's key nor that of a queued order, and frees the connection."""
 

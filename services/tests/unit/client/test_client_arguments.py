@@ -54,7 +54,7 @@ def test_text_in_a_path_is_rejected_by_its_own_route(address, sent):
             assert [[each[2], *each[4:]] for each in paths] == [*routes, ["items"], ["items"]]
             assert all(each[3].strip(".") and not set(each[3]) & set("%\\?#;") for each in paths)
             assert client.purchase(text).request_id == (text.strip() or text)
-            assert len(sent) == len(paths) + (not text)  # it sends no invalid key
+            assert len(sent) == len(paths)  # it sends no invalid key
         assert (client.order(1).state, client.lookup("vip").price) == ("held", 100)
 
 

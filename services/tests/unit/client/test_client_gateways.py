@@ -81,9 +81,9 @@ def test_no_call_takes_a_foreign_response_for_a_result(response: tuple[int, Any]
 
 @pytest.mark.parametrize(
     ("item", "key", "reason"),
-    [("99", "", "unknown_item"), ("1", "", "out_of_stock"), ("1", KEY, "conflict")],
+    [("99", None, "unknown_item"), ("1", None, "out_of_stock"), ("1", KEY, "conflict")],
 )
-def test_a_rejection_settles_an_open_key(shop: Frontend, item: str, key: str, reason: str) -> None:
+def test_a_rejection_settles_an_open_key(shop, item, key, reason):
     """It is recorded under the key, so it covers the attempt whose response was lost."""
     with gateway(forward(shop), respond(502), forward(shop)) as address, Client(address) as client:
         client.buy("1", request_id=KEY)

@@ -11,7 +11,7 @@ from tests.support.fakes.gateway import forward, gateway, respond
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 
-IMPOSSIBLE = ["cart-1042", "checkout/2040/000017", "k" * 129, " ", "€" * 16, "a\nb" * 8, 1042]
+IMPOSSIBLE = ["cart-1042", "checkout/2040/000017", "k" * 129, "", " ", "€" * 16, "a\nb" * 8, 1042]
 
 
 def test_an_impossible_key_is_rejected_without_a_request():
@@ -27,6 +27,8 @@ def test_an_impossible_key_is_rejected_without_a_request():
                 client.purchase(key),
             ):
                 assert outcome == Refused(str(key), "malformed")
+            replacement = client.place_order({"1": 1}, replaces=1, replaces_request_id=key)
+            assert replacement.reason == "malformed"
             with pytest.raises(RejectedError, check=lambda error: error.reason == "malformed"):
                 client.change("1", restock=1, request_id=key)
     assert not seen

@@ -148,6 +148,6 @@ def test_a_follower_resolves_the_end_once():
         asked.append(request.args["after"])
         return responses.pop(0)
 
-    with serve(frontend) as url, Client(url) as client:
+    with serve(frontend) as url, BlockingClient(url) as client:
         assert next(client.events("end", follow=True)).id == "a"
     assert asked == ["end", *["cursor"] * 4]

@@ -106,7 +106,7 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
         lines = [Line(item, n, minor_units(price, decimals)) for item, n, price in arguments.lines]
         try:
             outcome = store.place_order(
-                *(lines, arguments.customer or "", arguments.hold, arguments.key or ""),
+                *(lines, arguments.customer or "", arguments.hold, arguments.key),
                 **values_of(arguments, EXTENDED_CART_ATTRIBUTES),
             )
         except KeyboardInterrupt:
@@ -126,7 +126,7 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
         decimals = decimals_of(store)
         cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
         action = store.confirm if arguments.command == "confirm" else cancel
-        outcome = action(arguments.number, arguments.key or "")
+        outcome = action(arguments.number, arguments.key)
     retry = "it is safe to repeat the command"
     return _report(outcome, retry, console, decimals, arguments)
 

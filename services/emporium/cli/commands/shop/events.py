@@ -45,14 +45,12 @@ def register(commands: Commands) -> None:
 
 def show_events(arguments: argparse.Namespace, console: Console) -> int:
     """Print the events, then the cursor on standard error."""
-    cursor = arguments.after
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
-        if cursor == "end":
-            cursor = store.read_events(cursor).next
-            if arguments.follow:  # the process may be killed before the first event
-                _print_cursor(cursor)
-        feed = store.events(cursor, follow=arguments.follow)
+        feed = store.events(arguments.after, follow=arguments.follow)
+        cursor = feed.cursor
+        if arguments.after == "end" and arguments.follow:
+            _print_cursor(cursor)  # the process may be killed before the first event
         LOGGER.addHandler(handler := _WarningHandler(logging.WARNING))
         try:
             for event in feed:

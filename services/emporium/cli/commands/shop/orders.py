@@ -85,7 +85,7 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
 
 def _show_order(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
-        order = store.order(arguments.number, request_id=arguments.key or "")
+        order = store.order(arguments.number, request_id=arguments.key)
         decimals = decimals_of(store)
     if order is None:
         hint = "a private order needs its --key or a --token-file" if is_remote(arguments) else ""

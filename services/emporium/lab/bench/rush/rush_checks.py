@@ -88,7 +88,7 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
     for each in purchases:
         who = f"{each.customer} (key {each.key})"
         found = None
-        if order := by_key.get(each.key):
+        if (order := by_key.get(each.key)) is not None:
             unclaimed.pop(order.number, None)
             found = (order.number, order.customer, order.quantity, order.state)
         if not each.seen_state:
@@ -96,7 +96,7 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
         elif each.seen_state == REJECTED:
             sold_out = each.reason == OUT_OF_STOCK and each.available < each.quantity
             over = each.reason == CUSTOMER_LIMIT and ordered[each.customer] + each.quantity > LIMIT
-            if order:
+            if order is not None:
                 yield f"{who} was rejected, but has order {order.number}"
             elif not sold_out and not over:
                 yield f"{who} was rejected with the false reason {each.reason}"

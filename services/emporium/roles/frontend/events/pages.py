@@ -16,6 +16,7 @@ from emporium.core.contracts.rules.attributes import (
     EXTENDED_ORDER_ATTRIBUTES,
     EXTENDED_SHOWN_ITEM_ATTRIBUTES,
 )
+from emporium.core.contracts.rules.extended import order_attributes
 from emporium.core.contracts.rules.used_items import as_ordered, used_lines
 from emporium.roles.frontend.api.bodies.attribute_fields import filled, with_fields
 from emporium.roles.frontend.api.bodies.representations import expiry, timestamp, total_of
@@ -23,25 +24,26 @@ from emporium.roles.frontend.api.bodies.responses import Cents, OrderLine, Times
 from emporium.roles.frontend.events.cursors import Cursor
 
 TYPES: Final = (
-    *("order.held", "order.confirmed", "order.cancelled", "order.expired"),
+    *("order.held", "order.confirmed", "order.cancelled", "order.expired", "order.replaced"),
     *("item.created", "item.changed"),
 )
 
 
-class EventLine(OrderLine):
-    """One item of an order's event. If `used` is true, the order's items took these units through
-    their `uses`, and the price is 0. Such lines come last."""
+class UsedUnits(Struct):
+    """The units of an item that an order's lines took through their `uses`."""
 
-    used: Literal[True] | UnsetType = UNSET
+    item: str
+    quantity: int
 
 
 @with_fields(EXTENDED_ORDER_ATTRIBUTES, "response")
 class EventOrder(Struct):
-    """An order as the event left it, without its idempotency key. An order with one line also has
-    that line's `item`, `quantity` and `price`."""
+    """An order as the event left it, without its idempotency key. `lines` has the ordered items.
+    An order with one line also has that line's `item`, `quantity` and `price`."""
 
     number: int
-    lines: list[EventLine]
+    lines: list[OrderLine]
+    used: list[UsedUnits]
     total: int
     state: OrderStatus
     expires_at: Timestamp | None
@@ -109,13 +111,19 @@ def encode(page: FeedPage) -> bytes:
     return msgspec.json.encode(EventPage(events, str(cursor_after(page)))) + b"\n"
 
 
+def type_of(change: OrderChange) -> str:
+    """The type of an order's event. A replacement has its own type, because consumers refund an
+    order that was cancelled."""
+    return "order.replaced" if order_attributes(change).replaced_by else f"order.{change.state}"
+
+
 def _events(entry: FeedEntry, place: int) -> Iterator[Event]:
     change, at = entry.change, timestamp(entry.stamp) if entry.stamp else None
     # The timestamp keeps event ids unique when a restored store reuses positions.
     prefix = f"{entry.position}.{entry.stamp:x}"
     if isinstance(change, OrderChange):
         previous = change.previous or None
-        yield Event(f"{prefix}.{place}", f"order.{change.state}", at, previous, _order(change))
+        yield Event(f"{prefix}.{place}", type_of(change), at, previous, _order(change))
     else:
         kind = "item.changed" if change.action == CHANGED else "item.created"
         for index, item in enumerate(change.items):
@@ -124,11 +132,11 @@ def _events(entry: FeedEntry, place: int) -> Iterator[Event]:
 
 def _order(change: OrderChange) -> EventOrder:
     ordered = as_ordered(change).lines
-    lines = [EventLine(line.item, line.quantity, line.price) for line in ordered]
-    lines += [EventLine(line.item, line.quantity, 0, used=True) for line in used_lines(change)]
+    lines = [OrderLine(line.item, line.quantity, line.price) for line in ordered]
     order = EventOrder(
         number=change.number,
         lines=lines,
+        used=[UsedUnits(line.item, line.quantity) for line in used_lines(change)],
         total=total_of(ordered),
         state=change.state,
         expires_at=expiry(change.state, change.expires_at),

@@ -72,9 +72,9 @@ def test_a_store_that_isnt_there_is_named() -> None:
 
 def test_malformed_decides_only_a_first_try(buy: Buy) -> None:
     """The answer is about this request, not about its id."""
-    result, _ = buy((400, MALFORMED), request_id="")
+    result, _ = buy((400, MALFORMED), request_id=None)
     assert isinstance(result, Refused)
-    result, _ = buy((503, OPEN), (400, MALFORMED), request_id="", deadline_s=0.1)
+    result, _ = buy((503, OPEN), (400, MALFORMED), request_id=None, deadline_s=0.1)
     assert isinstance(result, Unknown)
     result, _ = buy((400, MALFORMED), deadline_s=0.1)  # an earlier call may have bought
     assert isinstance(result, Unknown)

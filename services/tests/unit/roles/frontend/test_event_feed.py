@@ -4,6 +4,7 @@ import json
 from unittest.mock import patch
 
 import pytest
+from msgspec.structs import replace
 
 from emporium.core.contracts.messages.catalog_requests import LedgerLength, LedgerPart
 from emporium.core.contracts.messages.events import ItemBatch, ItemState, Line, OrderChange
@@ -16,6 +17,7 @@ from emporium.core.contracts.messages.shop_requests import (
     FeedPage,
     ReadFeed,
 )
+from emporium.core.contracts.rules.extended import with_extended
 from emporium.core.ledger import event_keys
 from emporium.core.ops import errors
 from emporium.core.ops.coroutines import run_blocking
@@ -113,6 +115,23 @@ def _wire(bench, shop):
     bench.frontend.connections.rule = lambda role, replica, request: (
         shop.ask(request) if role == "order" else fake(role, replica, request)
     )
+
+
+def test_an_order_event_has_the_ordered_items_apart_from_the_used_items(bench):
+    with_hall = replace(HOLD, lines=(*HOLD.lines, Line("b", 2, 0)))
+    bench.changes = [with_extended(with_hall, used=((0, 1, 2),))]
+    (order,) = (each["order"] for each in bench.get().json["events"])
+    assert [(line["item"], line["quantity"]) for line in order["lines"]] == [("a", 2)]
+    assert (order["item"], order["used"]) == ("a", [{"item": "b", "quantity": 2}])
+
+
+@pytest.mark.parametrize("state", ["cancelled", "expired"])
+def test_a_replaced_order_is_reported_neither_as_cancelled_nor_as_expired(bench, state):
+    """A consumer would refund all its units."""
+    released = replace(HOLD, state=state, previous="held")
+    for change, kind in ((released, state), (with_extended(released, replaced_by=2), "replaced")):
+        bench.changes = [change]
+        assert [each["type"] for each in bench.get().json["events"]] == [f"order.{kind}"]
 
 
 def test_reading_from_the_end_of_the_feed_returns_no_events_and_a_cursor_for_new_events(bench):

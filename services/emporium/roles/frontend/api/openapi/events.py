@@ -14,7 +14,6 @@ from emporium.roles.frontend.api.openapi.blocks import (
 )
 from emporium.roles.frontend.api.routes import events
 from emporium.roles.frontend.events import pages
-from emporium.roles.frontend.events.pages import EventLine
 
 _DESCRIPTION: Final = (
     "Returns changes to orders and items in commit order, without gaps. Pass `next` as `after` to"
@@ -41,7 +40,7 @@ def paths() -> Document:
 def schemas() -> Document:
     """Return the schemas of the event feed's response bodies, by name."""
     found = json_schemas.components(
-        pages.EventPage, pages.Event, pages.EventOrder, EventLine, pages.EventItem
+        pages.EventPage, pages.Event, pages.EventOrder, pages.UsedUnits, pages.EventItem
     )
     variants = {
         "OrderEvent": _variant(found["Event"], "order", "previous_state"),
