@@ -11,7 +11,6 @@ from typing import Final
 import emporium
 from emporium.client import _types, feed
 from emporium.testing import TemporaryStore
-from emporium.testing.plugin import emporium_store
 
 WIDTH: Final = 80
 
@@ -41,30 +40,28 @@ def _signature(name: str, function: Callable[..., object]) -> str:
     return "\n".join(lines)
 
 
-def _entry(title: str, code: str, *described: object) -> str:
-    texts = [inspect.cleandoc(each.__doc__) for each in described if each.__doc__]
-    return "\n\n".join([f"### {title}", *([f"```py\n{code}\n```"] if code else []), *texts, ""])
-
-
-def _class(cls: type) -> Iterator[str]:
-    name = cls.__name__
+def _code(cls: type) -> Iterator[str]:
+    """The constructor or the fields of a class, and then its methods."""
     if cls in {emporium.Client, TemporaryStore}:
-        constructor = inspect.getattr_static(cls, "__init__")
-        yield _entry(name, _signature(name, constructor), cls, constructor)
+        yield _signature(cls.__name__, inspect.getattr_static(cls, "__init__"))
     else:
-        yield _entry(name, "\n".join(_fields(cls)), cls)
+        yield from _fields(cls)
     for member in dict.fromkeys(member for base in cls.__mro__ for member in vars(base)):
-        if member.startswith("_") or not inspect.isfunction(method := getattr(cls, member)):
-            continue
-        if cls is not emporium.AsyncClient or (
-            method.__doc__ != getattr(emporium.Client, member).__doc__
-        ):
-            yield _entry(f"{name}.{member}", _signature(member, method), method)
+        if not member.startswith("_") and inspect.isfunction(method := getattr(cls, member)):
+            yield _signature(member, method)
+
+
+def _entry(cls: type) -> str:
+    """An outcome has its whole docstring, and any other class only the first sentence."""
+    text = inspect.cleandoc(cls.__doc__ or "")
+    if not hasattr(cls, "unwrap"):
+        text = re.split(r"(?<=\.)\s", text)[0]
+    code = "" if cls is emporium.AsyncClient else "\n".join(_code(cls))
+    return f"### {cls.__name__}\n\n{text}\n\n" + (code and f"```py\n{code}\n```\n\n")
 
 
 def entries() -> tuple[str, dict[str, str]]:
-    """No header, and the sections of each class and of the fixture."""
+    """No header, and the section of each class."""
     classes = [x for name in emporium.__all__ if inspect.isclass(x := getattr(emporium, name))]
     classes += [feed.EventIterator, feed.AsyncEventIterator, TemporaryStore]
-    fixture = {"emporium_store": _entry("emporium_store", "", emporium_store)}
-    return "", fixture | {cls.__name__: "".join(_class(cls)) for cls in classes}
+    return "", {cls.__name__: _entry(cls) for cls in classes}

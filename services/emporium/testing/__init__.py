@@ -1,4 +1,4 @@
-"""A real temporary shop for a backend's tests. See docs/selling/testing.md."""
+"""A real temporary shop for a backend's tests. See docs/selling/python-client.md."""
 
 import importlib
 from typing import TYPE_CHECKING, Any

@@ -19,7 +19,8 @@ from emporium.local.errors import LocalError
 from emporium.testing import TemporaryStore, shop
 from tests.support.repository import ROOT
 
-GUIDE = (ROOT / "docs/selling/testing.md").read_text("utf-8")
+PAGE = (ROOT / "docs/selling/python-client.md").read_text("utf-8")
+MANUAL, GUIDE = PAGE.split("## Testing a backend")
 
 
 @pytest.fixture
@@ -112,8 +113,7 @@ def test_tokens_are_enforced(emporium_store):
 def test_the_clients_manual_runs_in_a_private_shop(emporium_store, backend, monkeypatch):
     """Each example ends with a confirmed order."""
     monkeypatch.setenv("SELL_TOKEN", emporium_store.sell_token)
-    manual = (ROOT / "docs/selling/python-client.md").read_text("utf-8")
-    examples, names = re.findall(r"```python\n(.*?)```", manual, re.DOTALL), {}
+    examples, names = re.findall(r"```python\n(.*?)```", MANUAL, re.DOTALL), {}
     for example in examples:
         exec(re.sub(r"http://[\d.:]+", emporium_store.url, example), names)  # noqa: S102
     asyncio.run(names["buy_ticket"]())
@@ -149,8 +149,7 @@ def test_the_guide_runs_under_xdist_despite_a_developers_settings(tmp_path):
     """No data remains."""
     example, override = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)
     check = "def test(emporium_store): assert emporium_store.client.get('/v1/cluster')['currency']"
-    imports = example.partition("@")[0]
-    (tmp_path / "test_override.py").write_text(f"{imports}{override}{check} == '€'", "utf-8")
+    (tmp_path / "test_override.py").write_text(f"{override}{check} == '€'", "utf-8")
     names = ("EDITION", "THREADS", "HTTPS_CA_FILE", "STORE_DIR", "TOKEN")
     variables = {f"EMPORIUM_{name}": "wrong" for name in names}
     assert_passes(start_pytest(tmp_path, example, "-p", "xdist.plugin", "-n2", **variables))
