@@ -19,6 +19,9 @@ LOCAL, DEV = "installed-local", "installed"
 LOCKS: Final = {LOCAL: Path("requirements/local.txt"), DEV: Path("requirements/dev.txt")}
 PROJECT: Final = Path("pyproject.toml")  # an installation keeps a copy of its entry points
 MUTEX: Final = Path("build/venv.lock")
+IS_USABLE: Final = (
+    "import sys, importlib.util as u; exit(sys.version_info < (3, 15) or not u.find_spec('pip'))"
+)
 
 
 def packages(stamp_name: str) -> set[str]:
@@ -44,8 +47,8 @@ def install(stamp: Path, mutex: int) -> None:
 
     stamps = [venv / name for name in LOCKS if (venv / name).exists()]
     try:
-        run(venv / "bin/python", "-c", "import importlib.util as u; exit(not u.find_spec('pip'))")
-    except OSError, subprocess.CalledProcessError:  # new, or its interpreter was replaced
+        run(venv / "bin/python", "-c", IS_USABLE)
+    except OSError, subprocess.CalledProcessError:  # new, or its interpreter is gone or too old
         stamps = []
     if not stamps:
         run(sys.executable, "-m", "venv", "--clear", venv)

@@ -35,7 +35,8 @@ def wheel(directory, name):
 
 
 def test_the_environment_grows_without_disturbing_a_store(tmp_path):
-    """This holds with concurrent makes, a changed lock, a wrong hash and an interruption."""
+    """This holds with concurrent makes, a changed lock, a wrong hash and an interruption.
+    Only an environment whose Python is too old is replaced."""
     _, library, old, new = (wheel(tmp_path, name) for name in ("project", "library", "old", "new"))
     (tmp_path / "pyproject.toml").write_text(PROJECT)
     (tmp_path / "backend.py").write_text(BACKEND)
@@ -65,3 +66,7 @@ def test_the_environment_grows_without_disturbing_a_store(tmp_path):
     assert make(new, "venv") == [0]
     assert modules().keys() - in_use == {"new"}
     assert in_use.items() <= modules().items()
+    (site / "old_python.pth").write_text("import sys; sys.version_info = (3, 11, 7, 'final', 0)")
+    assert make(new, "venv") == [0]
+    assert not (site / "old_python.pth").exists()
+    assert modules().keys() == {"project", "library", "new"}
