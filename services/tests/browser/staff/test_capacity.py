@@ -150,7 +150,7 @@ def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: Running
         page.on("dialog", lambda leaving: leaving.accept())
         move(page, store, sold, cap)
         agree(page)
-    assert seats(store, cap) == (None, None, 9)
+    assert seats(store, cap) == (None, None, 8)  # the hold, and the earlier sale
 
 
 def test_a_hall_with_a_stock_converts_after_the_upgrade(browser: Browser, tmp_path: Path) -> None:
