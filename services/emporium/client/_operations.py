@@ -111,7 +111,8 @@ class Operations(Call):
         `replaces=NUMBER` cancels that order in the same step, and needs the sell token. A
         replacement has these options:
 
-        - `replaces_request_id` is the replaced order's key. A wrong key gives `unknown_order`.
+        - `replaces_request_id` is the replaced order's key, which the sell token must send. A wrong
+          key gives `unknown_order`.
         - `require_on_sale=True` also checks `on_sale` for the lines that the new order keeps.
         - `keep_deadline=True` requires the replaced hold to be open, and does not extend it."""
         # Omit only the empty string. Another falsy value, such as 0, is sent so that the store
@@ -131,10 +132,9 @@ class Operations(Call):
     async def confirm(
         self, number: int, request_id: str | UUID | None = None, deadline_s: float | None = None
     ) -> OrderOutcome:
-        """Confirm a held order. The call is safe to repeat. Pass the order's own key as
-        `request_id`, because after a restore the number alone may name another order. A wrong key
-        gives `unknown_order`. The call needs the sell token, but in a public shop the key is
-        enough."""
+        """Confirm a held order. The call is safe to repeat. The sell token needs the order's
+        own key as `request_id`; the manage token may omit it. A wrong key gives `unknown_order`,
+        and a replaced order gives `order_state` with `replaced_by`."""
         return await self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
 
     async def cancel(
@@ -339,8 +339,8 @@ class Operations(Call):
     async def order(
         self, number: int, deadline_s: float | None = None, request_id: str | UUID | None = None
     ) -> Order | None:
-        """Read an order, or return None if it does not exist. A private order needs its
-        `request_id` or a token. Raises StoreError."""
+        """Read an order, or return None if it does not exist. A shop's order needs a
+        token, and a `request_id` must be the order's key. Raises StoreError."""
         self.limit(deadline_s)
         answer = await self._answer_to(path_to("/v1/orders/{}", number, **_naming(request_id)))
         if answer.status == HTTPStatus.OK:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Literal, TypedDict
 from uuid import UUID
 
 if TYPE_CHECKING:
-    OrderState = Literal["held", "confirmed", "cancelled", "expired", "unknown"]
+    OrderState = Literal["held", "confirmed", "cancelled", "expired"]
     RefusedState = OrderState | Literal[""]
     EventType = Literal[
         "order.held",

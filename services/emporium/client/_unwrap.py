@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Self
 
 from emporium.client._types import OrderState
-from emporium.client.errors import NoAnswerError, RejectedError
+from emporium.client.errors import RejectedError
 
 
 class Placed:
@@ -12,7 +12,6 @@ class Placed:
     __slots__ = ("_requested",)  # not a field, so it stays out of `asdict` and the CLI's JSON
     if TYPE_CHECKING:
         number: int
-        request_id: str
         state: OrderState
 
     def __bool__(self) -> bool:
@@ -25,11 +24,7 @@ class Placed:
 
     def unwrap(self) -> Self:
         """This order, if it is held or confirmed, or if `cancel` returned it. Otherwise raises
-        RejectedError, or NoAnswerError if its state is unknown."""
-        if self.state == "unknown":
-            error = NoAnswerError(f"order {self.number} exists, but its state is unknown")
-            error.request_id = self.request_id
-            raise error
+        RejectedError."""
         if self.state not in ("held", "confirmed") and not hasattr(self, "_requested"):
             raise RejectedError(f"order {self.number} is {self.state}", "order_state")
         return self

@@ -33,8 +33,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 @dataclass(frozen=True, slots=True, eq=False)
 @with_fields(EXTENDED_ORDER_ATTRIBUTES)
 class Order(Placed):
-    """An order, whose `state` is `held`, `confirmed`, `cancelled` or `expired`. The state of an
-    order from `buy` is `unknown` if it is read while the catalog is unavailable.
+    """An order, whose `state` is `held`, `confirmed`, `cancelled` or `expired`.
 
     - With several lines, `item` is empty and `quantity` is their sum.
     - `request_id` and `customer` are empty if the caller may not see them.
@@ -96,7 +95,7 @@ def order_from(
         fields.get("item") or "",
         sum(line["quantity"] for line in lines),
         fields["side"],
-        fields.get("state", "unknown"),
+        fields["state"],
         fields.get("customer") or "",
         tuple(Line(line["item"], line["quantity"], line["price"]) for line in lines),
         sum(line["quantity"] * line["price"] for line in lines),

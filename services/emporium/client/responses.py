@@ -42,7 +42,7 @@ ORDER: Final[Shape] = {
     "side": str,
     "price": int,
 }
-CART: Final[Shape] = {"number": int, "side": str, "total": int}
+CART: Final[Shape] = {"number": int, "side": str, "total": int, "state": str}
 LINE: Final[Shape] = {"item": str, "quantity": int, "price": int}
 EDITION_ERROR: Final[Shape] = {"code": int, "message": str}
 DOCUMENTS: Final[Mapping[str, Shape]] = {

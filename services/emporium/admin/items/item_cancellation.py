@@ -171,9 +171,8 @@ class ItemCancellation:
     def _write(self, order: Order) -> OrderOutcome:
         """Cancel the order, or replace it with an order of its other lines.
 
-        A replacement gets a random idempotency key, for two reasons. The key grants access to the
-        order, so it must not be guessable. And if a later run reused the key, the store would
-        repeat any earlier rejection.
+        A replacement gets a random idempotency key, because the store would repeat an earlier
+        rejection if a later run reused the key.
         """
         number, key, is_held = order.number, order.request_id or None, order.state == HELD
         if not (kept := self._kept(order)):
@@ -188,6 +187,6 @@ class ItemCancellation:
 
     def _read(self, number: int) -> Order:
         order = self._store.order(number)
-        if order is None or order.state == "unknown":
-            raise StoreError(f"the state of order {number} is unavailable")
+        if order is None:
+            raise StoreError(f"order {number} does not exist")
         return order

@@ -223,7 +223,7 @@ def _order(fields: Fields) -> SeenOrder:
     """Convert the fields of an `Order` or a `Recorded`."""
     return SeenOrder(
         fields["number"],
-        "" if fields["state"] == "unknown" else fields["state"],
+        fields["state"],
         _lines(fields)
         if "lines" in fields
         else (requests.CartLine(fields["item"], fields["quantity"], fields["price"]),),

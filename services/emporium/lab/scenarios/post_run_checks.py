@@ -75,13 +75,8 @@ class StoreAudit:
 
 
 def _same(read: Order | None, listed: Order) -> bool:
-    """Whether two reads of an order agree. The state "unknown" matches any state, because a
-    frontend omits a plain purchase's state if it cannot read that state in time."""
-    return (
-        read is not None
-        and terms(read) == terms(listed)
-        and (read.state == listed.state or "unknown" in (read.state, listed.state))
-    )
+    """Whether two reads of an order agree."""
+    return read is not None and terms(read) == terms(listed) and read.state == listed.state
 
 
 def _digests(context: ScenarioContext) -> list[Digest]:

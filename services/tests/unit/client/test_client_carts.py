@@ -45,10 +45,14 @@ def test_an_unusable_request_settles_only_a_first_attempt(rejection):
 
 
 def test_a_missing_state_is_not_reported_as_confirmed():
-    """The store omits it while the catalog is unavailable."""
+    """A frontend of 0.7.0 omits it while the catalog is unavailable."""
     order = {name: value for name, value in HELD.items() if name != "state"}
-    with gateway(respond(200, order)) as address, Client(address) as client:
-        assert client.order(3).state == "unknown"
+    with (
+        gateway(respond(200, order)) as address,
+        Client(address) as client,
+        pytest.raises(StoreError),
+    ):
+        client.order(3)
 
 
 def test_the_events_of_a_frontend_of_0_7_0_have_the_current_form():

@@ -4,7 +4,6 @@ import inspect
 import re
 import subprocess
 import sys
-from dataclasses import replace
 from functools import partial
 from unittest.mock import Mock
 
@@ -61,8 +60,6 @@ def test_unwrap_returns_an_order_without_stock_only_to_cancel():
         for ended in (hold(), buy(), client.order(bought.number), client.confirm(held.number)):
             with pytest.raises(RejectedError, check=lambda error: error.reason == "order_state"):
                 ended.unwrap()
-    with pytest.raises(NoAnswerError, check=lambda error: error.request_id == KEY):
-        replace(held, state="unknown").unwrap()
 
 
 def test_an_unknown_item_has_its_own_error(url):
