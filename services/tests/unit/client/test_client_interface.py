@@ -38,7 +38,7 @@ def test_unwrap_raises_for_anything_but_an_order(url):
         for order in (client.place_order({"ticket": 1}, request_id=KEY), client.purchase(KEY)):
             assert order.unwrap() is order and KEY not in repr(order)
         refused = client.buy("ticket")
-        assert refused and refused.request_id not in repr(refused)
+        assert not refused and refused.request_id not in repr(refused)
         with pytest.raises(RejectedError, check=lambda error: error.reason == "out_of_stock"):
             refused.unwrap()
         with pytest.raises(NoAnswerError, check=lambda error: error.request_id == KEY):
