@@ -87,12 +87,13 @@ def test_hundreds_of_polls_leave_room_for_a_purchase(cluster, store):
 
 
 def test_events_match_the_order_and_item_routes(store):
-    """Only the idempotency key and the read index are left out."""
+    """Only the idempotency key and the read index are left out, and `used` is added."""
     cursor = _end_of_feed(store)
     held = store.place_order({"1": 2}, "ada", hold_seconds=600)
     orders = [store.get(f"/v1/orders/{number}") for number in (held.number, _buy(store))]
     item = store.change("1", price=5)
     del orders[0]["request_id"], orders[1]["request_id"], item["commit_index"]
+    orders = [each | {"used": []} for each in orders]
     events = store.get(f"/v1/events?after={cursor}")["events"]
     assert [event["type"] for event in events] == ["order.held", "order.confirmed", "item.changed"]
     assert [event.get("order") or event["item"] for event in events] == [*orders, item]
