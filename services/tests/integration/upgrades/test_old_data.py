@@ -174,7 +174,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
     reads = {path: response for method, path, *_, response in calls if method == "GET"}
     held = reads["/v1/orders?customer=Zoë"]["orders"][-1]
     cart = {"lines": held["lines"], "customer": held["customer"]}
-    with running(root) as send:
+    with running(root, "--archive", "") as send:
         check_retries(send, calls)
         assert level_3.call(send, "POST /v1/orders", 409, cart)["reason"] == "customer_limit"
         for action in ("confirm", "cancel"):

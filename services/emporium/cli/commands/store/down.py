@@ -7,6 +7,7 @@ from emporium.admin.local_store.process_control import stop_supervisor
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_data, folder_of
 from emporium.cli.shared.stopping import DATA_STAYS, stop_processes
+from emporium.core.contracts.messages.archive import HAS_PROBLEM
 from emporium.core.ops.terminal import plural
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
@@ -36,7 +37,7 @@ def down_store(arguments: argparse.Namespace, console: Console) -> int:
     with contextlib.suppress(OSError, UnicodeError):
         result = folder.archive_result_file.read_text() or result
     console.line(result)
-    return int(result.startswith("Warning:"))
+    return int(result.startswith("Warning:") and HAS_PROBLEM not in result)
 
 
 def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
