@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from emporium.client.http_client import Client, Order, Recorded, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, SELL
+from emporium.contracts.edition import SHOP
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.lab.checkers.history import Operation, now_ns
 from emporium.lab.checkers.order_operations import CANCEL, CONFIRM, RETRY, Outcome, operation
@@ -64,7 +65,10 @@ class StoreFeatures:
         self._lock = threading.Lock()
         self._polled = time.monotonic()
         self._cluster = self._read(None)
-        self.needs_token = bool(self._cluster.get("access", {}).get("ordering_needs_token"))
+        # Even a shop that lets anyone order requires a token to confirm or cancel.
+        self.needs_token = self._cluster.get("edition") == SHOP or bool(
+            self._cluster.get("access", {}).get("ordering_needs_token")
+        )
 
     def has_carts(self) -> bool:
         """Whether carts are enabled. An upgrade can enable them at any time, so until then one
