@@ -113,7 +113,8 @@ class Operations(Call):
 
         - `replaces_request_id` is the replaced order's key, which the sell token must send. A wrong
           key gives `unknown_order`.
-        - `require_on_sale=True` also checks `on_sale` for the lines that the new order keeps.
+        - `require_on_sale=True` checks `on_sale` for the lines that the new order keeps. The store
+          always does so if the replaced hold has expired.
         - `keep_deadline=True` requires the replaced hold to be open, and does not extend it."""
         # Omit only the empty string. Another falsy value, such as 0, is sent so that the store
         # rejects it instead of placing an anonymous order.

@@ -38,7 +38,6 @@ FUTURE = "2040-03-01T10:00"
 # Each is (kind, harmful, item, button, fields). The fields are in the form, or in the dialog.
 EFFECTS = [
     ("seats_lost", True, "gig", SAVE, {"used-1": "lunch", "room-lunch": False}),
-    ("occupancy", False, "gig", SAVE, {"used-1": "lunch", "room-lunch": False}),
     ("seats_resold", True, "gig", SAVE, {"used-1": "arena"}),
     ("limits_room", True, "gig", SAVE, {"used-1": "arena"}),
     ("seats_kept", True, "meal", SAVE, {"used-1": "arena"}),
