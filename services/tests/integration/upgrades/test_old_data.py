@@ -77,6 +77,11 @@ def released_part(document, original):
         return [released_part(*pair) for pair in zip(document, original, strict=True)]
     if not isinstance(original, dict):
         return document
+    if any("used" in each for each in original.get("lines", ())):  # an event of 0.7.0 or earlier
+        used = [each | {"price": 0, "used": True} for each in document["used"]]
+        document = document | {"lines": document["lines"] + used}
+    if (original.get("type"), document.get("type")) == ("order.cancelled", "order.replaced"):
+        document = document | {"type": original["type"]}
     return {
         name: value if name == "commit_index" else released_part(document[name], value)
         for name, value in original.items()
