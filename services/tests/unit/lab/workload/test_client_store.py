@@ -21,6 +21,7 @@ MALFORMED = DEFINITE | {"type": "urn:emporium:problem:bad-request", "status": 40
 KEY = "k" * 16
 LINE = {"item": "1", "quantity": 1, "price": 700}
 ORDER = LINE | {"number": 1, "request_id": KEY, "side": "buy", "lines": [LINE], "total": 700}
+ORDER["state"] = "confirmed"
 Buy = Callable[..., tuple[object, list[str]]]
 
 
@@ -94,6 +95,7 @@ class _Frontend(BaseHTTPRequestHandler):
         number = len(self.orders) + 1
         line = {"item": order["item"], "quantity": order["quantity"], "price": 700}
         order |= line | {"number": number, "request_id": request_id, "lines": [line], "total": 700}
+        order["state"] = "confirmed"
         self.orders.setdefault(request_id, order)
         if type(self).losses:
             type(self).losses -= 1
