@@ -8,8 +8,10 @@ running. Releases rely on each other's use of these two keys.
 
 import os
 import signal
+import subprocess
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
@@ -58,12 +60,15 @@ def _set_successor(folder: StoreFolder, successor: dict[str, Any] | None) -> Non
             write_json(folder.run_file, content | {"successor": successor})
 
 
-def become(folder: StoreFolder, successor: dict[str, Any]) -> None:
-    """Execute the successor. Stop signals stay blocked until it calls `accept_stop_signals`, so
-    that none ends it without stopping the store. Raises LocalError."""
+def become(folder: StoreFolder, successor: dict[str, Any], prepare: Callable[[], None]) -> None:
+    """If the successor starts here, call `prepare` and execute it. Stop signals stay blocked until
+    it calls `accept_stop_signals`, so that none ends it without stopping the store. Raises
+    LocalError."""
     _set_successor(folder, None)
     paths = filter(None, [successor["package"], os.environ.get("PYTHONPATH")])
     command, environ = successor["command"], os.environ | {"PYTHONPATH": os.pathsep.join(paths)}
+    _require_start(command, environ)
+    prepare()
     close_servers()
     signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
     try:
@@ -71,6 +76,17 @@ def become(folder: StoreFolder, successor: dict[str, Any]) -> None:
     except OSError as error:
         accept_stop_signals()
         raise LocalError(f"cannot run {command[0]}: {error.strerror}") from None
+
+
+def _require_start(command: list[str], environ: dict[str, str]) -> None:
+    """Raise LocalError unless the command's code can be imported in this environment."""
+    try:
+        subprocess.run(
+            [*command, "--help"], env=environ, capture_output=True, timeout=_WAIT_S / 2, check=True
+        )
+    except (OSError, subprocess.SubprocessError) as error:
+        output = (getattr(error, "stderr", None) or b"").decode(errors="replace").splitlines()
+        raise LocalError(f"cannot run {command[0]}: {output[-1] if output else error}") from None
 
 
 def accept_stop_signals() -> None:

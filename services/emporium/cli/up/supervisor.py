@@ -77,8 +77,7 @@ class Supervisor:
         if not self._still_up() or (primaries and self._run_file_changed()):
             self._check_processes()
             if successor := self.launcher.successor():
-                self._before_renewal()
-                renewal.become(self.launcher.folder, successor)
+                renewal.become(self.launcher.folder, successor, self._before_renewal)
         self._restart_due()
         self._on_states(self.states)
         if primaries:
