@@ -52,7 +52,10 @@ def require_token(limits: Limits) -> None:
     if environ["PATH_INFO"] == ROWS_PATH:
         access.require_archiver(limits)
     elif denies(limits, environ):
-        raise SignInRequired("this store is private and requires a valid bearer token")
+        raise SignInRequired(
+            "this store is private and requires a valid bearer token; its operator can make items"
+            " public with --no-private or private=false"
+        )
     elif is_write(environ) and not access.has(limits, access.SELL):
         raise errors.Unauthorized("the read token cannot write to a private store")
 
