@@ -7,8 +7,6 @@ from emporium_e2e.workload import PODS, STORE, Shop
 
 Right = tuple[str, str, str, str]
 """Verb, API group, resource and name; an empty name: any."""
-EVERYBODY: Final = {"authorization.k8s.io", "authentication.k8s.io"}
-"""API groups in which every account has rights."""
 GROUPS: Final = ("catalog", "order")
 _REPLICAS: Final = [f"{STORE}-{role}-{n}" for role in GROUPS for n in range(PODS[role])]
 MATRIX: Final[dict[str, set[Right]]] = {
@@ -28,8 +26,12 @@ MATRIX: Final[dict[str, set[Right]]] = {
 
 
 def rights_of(shop: Shop, role: str) -> set[Right]:
-    """The rights of a role's account in its namespace."""
-    account = f"system:serviceaccount:{shop.namespace}:{STORE}-{role}"
+    """The rights of a role's account in its namespace, beyond those of every account."""
+    return _rights(shop, f"{STORE}-{role}") - _rights(shop, "default")
+
+
+def _rights(shop: Shop, name: str) -> set[Right]:
+    account = f"system:serviceaccount:{shop.namespace}:{name}"
     review = {
         "apiVersion": "authorization.k8s.io/v1",
         "kind": "SelfSubjectRulesReview",
@@ -46,5 +48,4 @@ def rights_of(shop: Shop, role: str) -> set[Right]:
         for verb in rule["verbs"]
         for resource in rule["resources"]
         for name in rule.get("resourceNames") or [""]
-        if group not in EVERYBODY
     }
