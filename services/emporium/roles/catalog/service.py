@@ -16,10 +16,9 @@ from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from functools import lru_cache, partial
 from itertools import chain
-from typing import Any
+from typing import Any, cast
 
 from msgspec import Struct
-from msgspec.structs import replace
 
 from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.core.contracts.messages import shop_requests as shop
@@ -46,6 +45,7 @@ from emporium.core.contracts.messages.catalog_requests import (
     RequestTake,
     StockTaken,
     Take,
+    TakeConflict,
     TakeDecided,
     TakeStock,
 )
@@ -70,7 +70,6 @@ from emporium.core.contracts.messages.reports import (
     ReadOccupancy,
 )
 from emporium.core.contracts.rules import limits, shop_limits
-from emporium.core.contracts.rules.attributes import OCCUPANCY_LEVEL
 from emporium.core.contracts.rules.extended import order_attributes, released_type
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
 from emporium.core.contracts.rules.plain_purchases import as_cart
@@ -103,6 +102,7 @@ from emporium.roles.catalog.items.figures import figures_of
 from emporium.roles.catalog.items.item import Item
 from emporium.roles.catalog.items.pending_edits import PendingEdits
 from emporium.roles.catalog.items.restocker import Restocker, RestockPlan
+from emporium.roles.catalog.orders import late_payments
 from emporium.roles.catalog.orders.expirer import Expirer
 from emporium.roles.catalog.orders.order_batcher import OrderBatcher
 from emporium.roles.catalog.orders.queued_order import QueuedOrder
@@ -371,10 +371,8 @@ class CatalogService(HasReaders):
             return not_leader(context)
         command = shop.OrderCommand(submitted, self._stamp(context))
         if isinstance(request, shop.PlaceOrder):
-            if order_attributes(request).replaces and self.state.level >= OCCUPANCY_LEVEL:
-                stamp = command.stamp + self.state.clock_shift
-                request = self.state.ordering.rule.completed(request, stamp)
-                command = replace(command, submitted=replace(submitted, request=request))
+            if self.state.ordering.rule.is_late(request, command.stamp + self.state.clock_shift):
+                return self._queue_late_payment(context, attempt, request, command.stamp)
             return self._queue_new_order(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
         # Cache entries are invalidated during replication only if the changed items are known in
@@ -390,6 +388,17 @@ class CatalogService(HasReaders):
         )
         return None
 
+    def _queue_late_payment(
+        self, context: Context, attempt: _Attempt, cart: shop.PlaceOrder, stamp: int
+    ) -> HeldReply | None:
+        """Commit the replacement of an expired hold, or its rejection. A replacement does not wait
+        for a batch, because an edit that closes its sale could overtake it."""
+        self._edits.forget(context.epoch, self._applied)
+        inventory, closing = self.state.inventory, self._edits.closing()
+        logged = late_payments.as_logged(attempt.message, cart, inventory, closing)
+        command, request = shop.OrderCommand(logged, stamp), cast("shop.PlaceOrder", logged.request)
+        return self._queue_new_order(context, attempt, command, request, BUY, alone=request is cart)
+
     def _settlement_done(
         self, attempt: _Attempt, context: Context, answer: Answer, result: object
     ) -> None:
@@ -404,6 +413,8 @@ class CatalogService(HasReaders):
         command: Take | shop.OrderCommand,
         cart: shop.PlaceOrder,
         side: str,
+        *,
+        alone: bool = False,
     ) -> HeldReply | None:
         """Commit a new order. If the stock suffices for all orders in flight, its cache entries are
         invalidated during replication. Otherwise invalidation waits for `apply`, because the order
@@ -434,7 +445,8 @@ class CatalogService(HasReaders):
             sure = sure and (side != BUY or under_way[item] <= state.inventory[item].stock)
         items = tuple(basket.ordered) if sure else ()
         done = partial(self._placement_done, attempt, quantities, used_lines)
-        self._commit_order(context, QueuedOrder(command, lines, items, attempt.deadline, done))
+        order = QueuedOrder(command, lines, items, attempt.deadline, done)
+        self._commit_order(context, order, alone=alone)
         return None
 
     def _placement_done(
@@ -452,13 +464,20 @@ class CatalogService(HasReaders):
                 self._under_way[item] = remaining
         # A successful plain purchase needs no reply, because the order leader finds it in the
         # ledger stream.
-        if not isinstance(result, StockTaken):
+        if isinstance(result, StockTaken):
+            return
+        asked: Any = _asked(attempt.message)
+        if isinstance(result, shop.Rejection | TakeConflict) and order_attributes(asked).replaces:
+            # This attempt, or another with its key, may have been logged as a stand-in.
+            outcome = self._unchanged(asked) or OutcomeUnknown(attempt.request_id)
+            self._decide(context, attempt, HeldReply(outcome, self._repeat_index(context)))
+        else:
             self._send_outcome(context, attempt, answer, result)
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
         """Return the response to a request that would change nothing, and otherwise None."""
         if isinstance(request, shop.PlaceOrder):
-            return self.state.known(request)
+            return late_payments.stored_outcome(self.state, request)
         return self.state.ordering.settled(request)
 
     def _write_or_forward(self, context: Context, request: Request) -> HeldReply | Steps:
@@ -584,8 +603,8 @@ class CatalogService(HasReaders):
         invalidated during replication."""
         return self._reply(context, (yield from self._propose(command, keys)), request_id)
 
-    def _commit_order(self, context: Context, order: QueuedOrder) -> None:
-        if self.state.level < shop.BATCH_LEVEL:
+    def _commit_order(self, context: Context, order: QueuedOrder, *, alone: bool = False) -> None:
+        if alone or self.state.level < shop.BATCH_LEVEL:
             self._batcher.propose_alone(context, order)
         else:
             self._batcher.add(order)

@@ -72,7 +72,6 @@ from emporium.roles.catalog.idempotency.fingerprints import (
     KeyedRequest,
     fingerprint_of,
     located,
-    logged_fingerprints,
     ranked,
 )
 from emporium.roles.catalog.idempotency.outcomes import Outcomes
@@ -291,11 +290,11 @@ class CatalogState:
         used for a different request, and None if it is unused."""
         sale = self.ledger.find(request.request_id)
         if sale is not None:
-            same = any(caused_by(sale, each) for each in logged_fingerprints(request))
+            same = caused_by(sale, fingerprint_of(request))
             return self._repeated(request, sale) if same else TakeConflict()
         table = self.overflow.table_of(request.request_id)
         if table and (refused := table.find(request.request_id)):
-            same = refused[0] in map(fingerprint_digest, logged_fingerprints(request))
+            same = refused[0] == fingerprint_digest(fingerprint_of(request))
             if same and isinstance(request, shop.PlaceOrder):
                 return self._stored_rejection(table, request)
             if same and isinstance(request, TakeStock):

@@ -5,8 +5,6 @@ still has the same fingerprint. A stored rejection therefore cannot identify the
 its position. It stores the rank of the line's item among the cart's sorted item ids instead.
 """
 
-from collections.abc import Iterator
-
 from msgspec.structs import replace
 
 from emporium.core.contracts.messages.catalog_requests import BUY, ChangeItem, TakeStock
@@ -18,7 +16,7 @@ from emporium.core.contracts.messages.shop_requests import (
     PlaceOrder,
     Rejection,
 )
-from emporium.core.contracts.rules.extended import extension, order_attributes, with_extended
+from emporium.core.contracts.rules.extended import extension
 from emporium.core.contracts.rules.shop_limits import summed
 from emporium.core.ledger.json_text import dump
 from emporium.core.ledger.sales import fingerprint
@@ -47,14 +45,6 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
         # client that is upgraded between attempts may send the same order in both forms.
         return ("take", *quantities[0], BUY)
     return ("cart", quantities, *terms)
-
-
-def logged_fingerprints(request: KeyedRequest) -> Iterator[Fingerprint]:
-    """The fingerprints that an earlier attempt of the request may have left. The leader adds
-    `require_on_sale` to a replacement once its hold has expired (`SaleRule.completed`)."""
-    yield fingerprint_of(request)
-    if isinstance(request, PlaceOrder) and order_attributes(request).replaces:
-        yield fingerprint_of(with_extended(request, require_on_sale=True))
 
 
 def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:

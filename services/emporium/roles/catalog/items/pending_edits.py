@@ -3,6 +3,8 @@
 One edit removes a ticket's `uses`, and the other its own limit. `apply` cannot reject that, because
 it treats NO_OWN_LIMIT as an ordinary capacity. So the leader checks each edit before proposing it:
 against the item, and against the item after each edit that is proposed but not yet applied.
+
+It also tells which sales those edits may close, which `orders/late_payments.py` needs.
 """
 
 from typing import Any, NamedTuple
@@ -21,18 +23,25 @@ class _Proposal(NamedTuple):
     serial: int
     key: str
     limits: dict[str, dict[str, Any]]  # the new `uses` and `capacity`, by item
+    closed: set[str]  # the items that it takes off sale
 
 
 class PendingEdits:
-    """The leader's proposed changes of `uses` and `capacity`."""
+    """The leader's proposed changes of `uses` and `capacity`, and its closings of sales."""
 
     def __init__(self) -> None:
         self._proposals: list[_Proposal] = []
 
     def add(self, write: EditItems, epoch: int, serial: int) -> None:
         """Remember a write that is about to become the leader's proposal number `serial`."""
-        if limits := {each.item: found for each in write.items if (found := _limits(each))}:
-            self._proposals.append(_Proposal(epoch, serial, write.request_id, limits))
+        limits = {each.item: found for each in write.items if (found := _limits(each))}
+        closed = {each.item for each in write.items if each.on_sale is False}
+        if limits or closed:
+            self._proposals.append(_Proposal(epoch, serial, write.request_id, limits, closed))
+
+    def closing(self) -> set[str]:
+        """The items that the proposals may take off sale."""
+        return {item for each in self._proposals for item in each.closed}
 
     def forget(self, epoch: int, applied: int) -> None:
         """Drop the proposals up to number `applied`, and those of earlier epochs. A leader serves

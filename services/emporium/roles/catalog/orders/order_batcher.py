@@ -55,7 +55,7 @@ class OrderBatcher:
         self._lines += order.lines
 
     def propose_alone(self, context: Context, order: QueuedOrder) -> None:
-        """Propose an order at once in its own log entry, for feature levels that lack batches."""
+        """Propose an order at once in its own log entry, ahead of the orders that wait."""
         self._open(order)
         self._pending.run(context, self._commit(context, [order]), math.inf)
 

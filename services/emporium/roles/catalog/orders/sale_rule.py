@@ -28,7 +28,7 @@ from emporium.core.contracts.messages.shop_requests import (
 )
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES
-from emporium.core.contracts.rules.extended import attributes_of, order_attributes, with_extended
+from emporium.core.contracts.rules.extended import attributes_of, order_attributes
 from emporium.core.contracts.rules.used_items import Use, uses_of
 from emporium.core.ledger.order_book import OrderBook
 from emporium.core.ledger.records import order_change_of
@@ -98,11 +98,12 @@ class SaleRule:
         self._inventory, self._book, self._holds = inventory, book, holds
         self._capacity = capacity
 
-    def completed(self, cart: PlaceOrder, stamp: int) -> PlaceOrder:
-        """The cart as the leader logs it at the cluster time `stamp`. An expired hold has no claim
-        to items that are off sale, so its replacement gets `require_on_sale`."""
-        old = self._predecessor(order_attributes(cart).replaces, stamp)
-        return with_extended(cart, require_on_sale=True) if old and old.lapsed else cart
+    def is_late(self, cart: PlaceOrder, stamp: int) -> bool:
+        """Whether the cart is a late payment at the cluster time `stamp`: it may replace a hold
+        that has expired."""
+        replaces = order_attributes(cart).replaces
+        old = self._predecessor(replaces, stamp) if replaces else None
+        return old is not None and old.lapsed and not _irreplaceable(cart, old)
 
     def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
         """The units that the cart would take at the cluster time `stamp`."""

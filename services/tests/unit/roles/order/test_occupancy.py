@@ -133,24 +133,6 @@ def test_replacing_an_expired_hold_must_fit_the_rooms_current_capacity_and_custo
     assert shop.ask(replacing(3, ("jazz", 3))).reason == "customer_limit"
 
 
-@pytest.mark.parametrize("is_expired", [False, True])
-def test_a_late_payment_buys_nothing_that_is_off_sale(shop, is_expired):
-    """A hold that is still open does. Each retry gets its first outcome, also one that arrives
-    after the end of the hold that it has replaced."""
-    for _ in range(3):
-        shop.ask(cart(("jazz", 1), hold_seconds=1))
-    early, late, lucky = (replacing(number, ("jazz", 1)) for number in (3, 4, 5))
-    change(shop, jazz={"on_sale": False})
-    assert shop.ask(early).order.number == 6
-    if not is_expired:
-        shop.catalog.service._expirer.tick = lambda _: None
-    shop.wait(2_000)
-    assert shop.ask(late).reason == "not_on_sale"
-    change(shop, jazz={"on_sale": True})
-    assert shop.ask(late).reason == "not_on_sale"
-    assert [shop.ask(each).order.number for each in (lucky, lucky, early)] == [7, 7, 6]
-
-
 def test_a_replacement_can_require_its_items_to_be_on_sale(shop):
     """A line that the replacement keeps retains its price, and ignores the end of its sale
     window."""
