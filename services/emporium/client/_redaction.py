@@ -1,4 +1,5 @@
-"""Redacts idempotency keys from error messages, because an order's key is a credential."""
+"""Redacts idempotency keys from error messages, because a public edition accepts an order's key
+as a credential."""
 
 import re
 

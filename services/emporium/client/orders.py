@@ -47,7 +47,7 @@ class Order(Placed):
     `==` compares the first five fields, the state and the lines."""
 
     number: int
-    request_id: str = field(repr=False)  # a credential, which must stay out of logs
+    request_id: str = field(repr=False)  # in a public edition, it can cancel the order
     item: str
     quantity: int
     side: str

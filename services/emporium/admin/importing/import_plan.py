@@ -32,7 +32,13 @@ from emporium.core.contracts.rules.attributes import (
 from emporium.core.contracts.rules.extended import item_values
 from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.shop_limits import MAX_ITEMS
-from emporium.core.contracts.rules.supply_rules import DEDUCT, limit_problem, starts_deducting
+from emporium.core.contracts.rules.supply_rules import (
+    DEDUCT,
+    choice_rule,
+    limit_problem,
+    missing_choices,
+    undecided_goods,
+)
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
@@ -59,6 +65,7 @@ def plan_import(
     stored: Mapping[str, ReadItem],
     *,
     set_stock: bool,
+    deduct: bool = False,
     versions: Versions | None = None,
     supply: Supply = lambda _: None,
     skip_invalid: bool = False,
@@ -135,8 +142,11 @@ def plan_import(
     _check_rules(file, plan, stored)
     plan.sized = {name for name, each in stored.items() if has_capacity(each)}
     plan.sized.update(each.item for each in plan.writes if "capacity" in each.values)
-    if level >= EARLIER_SALES_LEVEL:
-        _add_deductions(plan, stored, {*_gifts(file, ids)})
+    if deduct:
+        _set_deductions(plan, stored, dict.fromkeys(_undeducted_goods(plan, stored), True))
+    elif level >= EARLIER_SALES_LEVEL:
+        plan.gifts = {*_gifts(file, ids)}
+        _set_deductions(plan, stored, _choices(file, plan, stored))
     _check_level(plan, level)
     # An export's record proves that no sale lies between its stock and the edit.
     plan.changes = [
@@ -181,17 +191,45 @@ def _gifts(file: ItemFile, ids: list[str]) -> Iterator[str]:
             yield name
 
 
-def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem], gifts: set[str]) -> None:
-    """Set `deduct_earlier_sales` where the store would choose it, which it cannot do for a write
-    with a revision."""
+def _undeducted_goods(plan: ImportPlan, stored: Mapping[str, ReadItem]) -> Iterator[str]:
+    """The items with a stock that the file's items use, unless they deduct earlier sales."""
     written = {each.item: each.values for each in plan.writes}
-    if not any(values.get("uses") for values in written.values()):
-        return
+    for name in plan.lines:
+        former = stored[name].uses if name in stored else None
+        for used in written.get(name, {}).get("uses", former) or ():
+            deducts = used in stored and stored[used].deduct_earlier_sales
+            if used not in plan.sized and not written.get(used, {}).get(DEDUCT, deducts):
+                yield used
+
+
+def _choices(file: ItemFile, plan: ImportPlan, stored: Mapping[str, ReadItem]) -> dict[str, bool]:
+    """The `deduct_earlier_sales` of the goods that the file's items gain. The store cannot choose
+    it for a write with a revision. Raises LocalError if it has no default."""
+    if not any(each.values.get("uses") for each in plan.writes):
+        return {}
     before = {name: fields_in(each) for name, each in stored.items()}
-    for used in starts_deducting(before, [each.request() for each in plan.writes]):
-        if used not in written:
-            plan.writes.append(ItemWrite(used, written.setdefault(used, {}), stored[used]))
-        written[used][DEDUCT] = used not in gifts or used not in stored
+    changes = [each.request() for each in plan.writes]
+    if rows := [
+        f"{file.name}:{plan.lines[changes[at]['item']]}: uses {choice_rule(used)}"
+        for at, used in missing_choices(before, changes)
+        if used not in plan.gifts
+    ]:
+        raise LocalError(
+            _listed("nothing was written, because earlier sales need a choice", rows),
+            f"pass --deduct to deduct them, or set {DEDUCT} to false in the row of a gift",
+        )
+    return {used: used not in plan.gifts for used in undecided_goods(before, changes)}
+
+
+def _set_deductions(
+    plan: ImportPlan, stored: Mapping[str, ReadItem], choices: Mapping[str, bool]
+) -> None:
+    written = {each.item: each.values for each in plan.writes}
+    for used, choice in choices.items():
+        if used in written:
+            written[used][DEDUCT] = choice
+        elif used in stored:
+            plan.writes.append(ItemWrite(used, {DEDUCT: choice}, stored[used]))
 
 
 def _check_seats(

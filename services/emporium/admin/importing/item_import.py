@@ -5,7 +5,7 @@ state: the next run finds only the remaining differences.
 """
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
@@ -18,6 +18,7 @@ from emporium.admin.importing.write_order import Step, steps_of
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.client.catalog import stock_of, with_removals
 from emporium.client.http_client import Client, ReadItem, RejectedError
+from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
 
@@ -39,10 +40,13 @@ class ItemImport:
         file: ItemFile,
         *,
         set_stock: bool = False,
+        deduct: bool = False,
         skip_invalid: bool = False,
     ) -> None:
         self._client = client
-        self._plan = partial(plan_import, file, set_stock=set_stock, skip_invalid=skip_invalid)
+        self._plan = partial(
+            plan_import, file, set_stock=set_stock, deduct=deduct, skip_invalid=skip_invalid
+        )
         self._batch_items = MAX_BATCH_ITEMS
         self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
         self.written: list[ItemWrite] = []
@@ -95,7 +99,7 @@ class ItemImport:
             steps = _first_batch(pending, self._batch_items)
             batch = list(chain(*steps))
             try:
-                self._send(batch, plan.revisions)
+                self._send(batch, plan)
             except RejectedError as error:
                 if error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(steps) > 1:
                     self._batch_items = len(batch) // 2
@@ -110,12 +114,16 @@ class ItemImport:
             pending, conflicts = pending[len(steps) :], 0
             progress(len(self.written), len(self.written) + sum(map(len, pending)))
 
-    def _send(self, batch: Sequence[ItemWrite], revisions: Mapping[str, str]) -> None:
+    def _send(self, batch: Sequence[ItemWrite], plan: ImportPlan) -> None:
         requests = [each.request() for each in batch]
         for request in requests:
-            if revision := revisions.get(request["item"]):
+            if revision := plan.revisions.get(request["item"]):
                 request["if_revision"] = revision
         if batch[0].before:
+            # A gift that an earlier batch created needs its choice beside the change of `uses`.
+            used = {name for each in batch for name in each.values.get("uses") or ()}
+            gifts = (used & plan.gifts).difference(each.item for each in batch)
+            requests += [{"item": name, DEDUCT: False} for name in sorted(gifts)]
             self._client.change_items(map(with_removals, requests))
         else:
             self._client.create_items(requests)

@@ -44,6 +44,7 @@ class ImportPlan:
     revisions: dict[str, str] = field(default_factory=dict)
     counted: set[str] = field(default_factory=set)  # the other items whose stock the file changes
     sized: set[str] = field(default_factory=set)  # the items that have or get a capacity
+    gifts: set[str] = field(default_factory=set)  # their rows turn `deduct_earlier_sales` off
     lines: dict[str, int] = field(default_factory=dict)  # by item id
 
     def judge(self, preview: Preview) -> None:

@@ -21,7 +21,7 @@ from emporium.core.contracts.preview.records import Effect, Preview, PreviewedIt
 from emporium.core.contracts.rules.attributes import ITEM_KINDS
 from emporium.core.contracts.rules.price_decimals import DEFAULT_DECIMALS
 from emporium.core.contracts.rules.prices import format_price
-from emporium.core.contracts.rules.supply_rules import limit_problem
+from emporium.core.contracts.rules.supply_rules import choice_rule, limit_problem, missing_choices
 from emporium.local.errors import CommandLineError, LocalError
 
 MAX_SHOWN: Final = 100
@@ -60,6 +60,13 @@ def review(
             return Preview([], [], {})  # the store rejects the write, and names the cause
         if problem := limit_problem({} if is_new else fields_in(stored[name]), changes[0]):
             raise LocalError(f"{name}: {' '.join(problem)}", "nothing was changed")
+        before = {x: fields_in(stored[x]) for x in stored.keys() & {name, *used}}
+        for _, goods in missing_choices(before, changes):
+            raise LocalError(
+                f"{name}: uses {choice_rule(goods)}",
+                "nothing was changed; pass --deduct to deduct them, and for a gift then run"
+                f" `emporium edit-item {goods} --no-deduct-earlier-sales`",
+            )
         return judged(stored, changes, versions)
 
     shown = judge()

@@ -102,3 +102,16 @@ def test_a_large_catalog_is_searched(browser: Browser, store: RunningStore) -> N
         choose(page, "mug-1-450", 2, row=2)
         inspect(page, "uses-search")
         assert saved(page)["uses"] == {"attic": 1, "roof": 1, "mug-1-450": 2}
+
+
+def test_goods_with_uncounted_units_ask_for_a_choice(browser: Browser, store: RunningStore) -> None:
+    """The form names the setting to turn on."""
+    for name in ("tour", "walk", "bus"):
+        create(store, name, stock=10)
+    store.write("POST", "v1/orders", {"item": "walk", "quantity": 1})
+    gift = {"item": "bus", "deduct_earlier_sales": False}
+    store.write("PATCH", "v1/items", {"items": [{"item": "walk", "uses": {"bus": 1}}, gift]})
+    with signed_in(browser, store, "view=item&id=tour") as page:
+        choose_uses(page, {"bus": 1})
+        press(page, SAVE)
+        says(page, "[data-state=rejected]", "deduct_earlier_sales for bus")

@@ -93,7 +93,7 @@ def test_an_import_succeeds_wherever_its_batches_end(
 
 @pytest.mark.parametrize("command", ["edit-item", "import"])
 def test_a_late_uses_deducts_earlier_sales_once(run, root, command):
-    """Sold and held units count. `--deduct` is accepted, and changes nothing."""
+    """Sold and held units count. `--deduct` does not deduct them again."""
     room, ticket = f"{command}-room", f"{command}-ticket"
     for item, price in ((room, 0), (ticket, 1)):
         run("add-item", item, f"--price={price}", "--stock=400")

@@ -31,3 +31,13 @@ def test_the_client_reads_the_numbers_of_an_earlier_frontend_as_none(desk):
     item = item_from(new | {"stock": NO_OWN_LIMIT, "capacity": NO_OWN_LIMIT})
     assert (item.stock, item.capacity, item.is_room) == (None, None, False)
     assert item == item_from(new)
+
+
+def test_a_change_may_send_back_the_null_capacity(desk):
+    """The ticket stays without an own limit. One that has a limit still rejects null."""
+    change = {"price": 2, "capacity": None}
+    preview = {"change": [{"item": "jazz", **change}]}
+    assert desk.request("POST", "/v1/item-preview", preview).status_code == 200
+    item = desk.request("PATCH", "/v1/items/jazz", change).json
+    assert (item.get("price"), item.get("stock", 0)) == (2, None)
+    assert desk.request("PATCH", "/v1/items/folk", change).status_code == 400

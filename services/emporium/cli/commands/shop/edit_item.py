@@ -11,12 +11,12 @@ from emporium.cli.shared.amounts import amount, decimals_of, minor_units
 from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, item_id
-from emporium.client.catalog import item_from, request_item
+from emporium.client.catalog import item_from, request_item, with_removals
 from emporium.client.http_client import RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.prices import format_price
-from emporium.core.contracts.rules.supply_rules import with_defaults
+from emporium.core.contracts.rules.supply_rules import DEDUCT, with_defaults
 from emporium.core.ops.config.arguments import whole_number
 from emporium.local.errors import CommandLineError, LocalError
 
@@ -50,7 +50,11 @@ def register(commands: Commands) -> None:
     add.set_defaults(run=add_item)
     edit = commands.add_parser("edit-item", help="change an item, or start or stop selling it")
     _add_item_fields(edit, is_new=False)
-    edit.add_argument("--deduct", action="store_true", help=argparse.SUPPRESS)  # the default
+    edit.add_argument(
+        "--deduct",
+        action="store_true",
+        help="deduct earlier sales from all goods in --uses, even from gifts",
+    )
     edit.set_defaults(run=edit_item)
     for parser in (restock, price, add, edit):
         parser.add_argument(
@@ -116,15 +120,23 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
 def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     """Change an item, and print it."""
     fields = _item_fields(arguments)
+    if arguments.deduct and not fields["uses"]:
+        raise CommandLineError("--deduct needs --uses; a used item has --deduct-earlier-sales")
     if all(value is None for value in fields.values()):
         options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
         raise CommandLineError(f"nothing to change; pass at least one of {options}")
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
-        change = _change_of(arguments, decimals)
-        item_changes.review(arguments, console, store, [change], decimals=decimals)
-        item = item_from(store.change(arguments.item, **fields))
+        changes = [_change_of(arguments, decimals)]
+        used = map(store.lookup, fields["uses"] if arguments.deduct else ())
+        goods = (each for each in used if each.capacity is None and not each.uses)
+        changes += [{"item": each.item, DEDUCT: True} for each in goods]
+        item_changes.review(arguments, console, store, changes, decimals=decimals)
+        if arguments.deduct:
+            item = store.change_items(map(with_removals, changes))[0]
+        else:
+            item = item_from(store.change(arguments.item, **fields))
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 

@@ -71,7 +71,11 @@ def register(commands: Commands) -> None:
         action="store_true",
         help="confirm the changes (default: ask; a script fails only if they are harmful)",
     )
-    parser.add_argument("--deduct", action="store_true", help=argparse.SUPPRESS)  # the default
+    parser.add_argument(
+        "--deduct",
+        action="store_true",
+        help="deduct earlier sales from all goods that the file's items use, even from gifts",
+    )
     add_item_options(parser)
     parser.add_argument(
         "--topic",
@@ -142,9 +146,9 @@ def _check_delivery_options(arguments: argparse.Namespace) -> None:
     if not arguments.add_stock:
         if arguments.delivery:
             raise CommandLineError("--delivery needs --add-stock")
-    elif {*dict(arguments.column)} - {"id", "title", "stock"}:
+    elif arguments.deduct or {*dict(arguments.column)} - {"id", "title", "stock"}:
         raise CommandLineError(
-            "--add-stock changes only the stock", "omit --column for other fields"
+            "--add-stock changes only the stock", "omit --deduct, and --column for other fields"
         )
     elif arguments.skip_invalid and not arguments.delivery:
         raise CommandLineError(
@@ -162,7 +166,9 @@ def _job(
             store, file, arguments.delivery or "", skip_invalid=skips
         )
     else:
-        job = ItemImport(store, file, set_stock=arguments.set_stock, skip_invalid=skips)
+        job = ItemImport(
+            store, file, set_stock=arguments.set_stock, deduct=arguments.deduct, skip_invalid=skips
+        )
     job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} items")
     return job
 

@@ -60,26 +60,48 @@ def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple
     return None
 
 
+def undecided_goods(
+    items: Mapping[str, Mapping[str, Any]], changes: Sequence[Mapping[str, Any]]
+) -> list[str]:
+    """The items with a stock of which an existing item will use more, unless they have
+    `deduct_earlier_sales` or the changes set it. Both arguments are in the API's JSON form."""
+    by_item = {each["item"]: each for each in changes}
+
+    def is_undecided(name: str) -> bool:
+        change = by_item.get(name, {})
+        after = {**items.get(name, {}), **change}
+        has_stock = bool(after) and after.get("capacity") is None and not after.get("uses")
+        return has_stock and not (DEDUCT in change or after.get(DEDUCT))
+
+    gained = (used for change in changes for used in _gained(items, change))
+    return [*filter(is_undecided, dict.fromkeys(gained))]
+
+
+def _gained(items: Mapping[str, Mapping[str, Any]], change: Mapping[str, Any]) -> list[str]:
+    if (before := items.get(change["item"])) is None:
+        return []
+    old, new = before.get("uses") or {}, change.get("uses") or {}
+    return [used for used, units in new.items() if units > old.get(used, 0)]
+
+
 def starts_deducting(
     items: Mapping[str, Mapping[str, Any]], changes: Sequence[Mapping[str, Any]]
 ) -> list[str]:
-    """The items that get `deduct_earlier_sales` by default: those with a stock of which an existing
-    item will use more. The changes can set the field themselves, and an item that already has
-    uncounted units without it stays so. Both arguments are in the API's JSON form."""
-    by_item = {each["item"]: each for each in changes}
+    """The `undecided_goods` that get `deduct_earlier_sales` by default."""
+    names = undecided_goods(items, changes)
+    return [name for name in names if not items.get(name, {}).get("uncounted_units")]
 
-    def needs_default(name: str) -> bool:
-        change = by_item.get(name, {})
-        after = {**items.get(name, {}), **change}
-        is_decided = name in items and DEDUCT in change
-        has_stock = bool(after) and after.get("capacity") is None and not after.get("uses")
-        return has_stock and not (is_decided or after.get(DEDUCT) or after.get("uncounted_units"))
 
-    gained = (
-        used
-        for name, change in by_item.items()
-        if name in items
-        for used, units in (change.get("uses") or {}).items()
-        if units > (items[name].get("uses") or {}).get(used, 0)
-    )
-    return [*filter(needs_default, dict.fromkeys(gained))]
+def missing_choices(
+    items: Mapping[str, Mapping[str, Any]], changes: Sequence[Mapping[str, Any]]
+) -> Iterator[tuple[int, str]]:
+    """Yield a change's position and an item for the `undecided_goods` that have no default. Their
+    uncounted units may be those of a gift, which the deduction would take from the stock too."""
+    names = {*undecided_goods(items, changes)}.difference(starts_deducting(items, changes))
+    for at, change in enumerate(changes):
+        yield from ((at, used) for used in _gained(items, change) if used in names)
+
+
+def choice_rule(used: str) -> str:
+    """The constraint on `uses` that one of the `missing_choices` violates."""
+    return f"adds {used}, whose stock does not cover its earlier orders"

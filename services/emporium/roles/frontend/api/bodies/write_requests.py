@@ -1,5 +1,6 @@
 """Parses the bodies of carts and item writes into requests. Every parser raises BadRequest."""
 
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from msgspec import UNSET, structs
@@ -16,7 +17,11 @@ from emporium.core.contracts.messages.shop_requests import (
     PlaceOrder,
 )
 from emporium.core.contracts.rules import shop_limits
-from emporium.core.contracts.rules.attribute_kinds import InvalidValueError, json_values
+from emporium.core.contracts.rules.attribute_kinds import (
+    NO_OWN_LIMIT,
+    InvalidValueError,
+    json_values,
+)
 from emporium.core.contracts.rules.attributes import (
     EDIT_ATTRIBUTES,
     EXTENDED_CART_ATTRIBUTES,
@@ -32,8 +37,11 @@ from emporium.core.contracts.rules.extended import (
     with_order_values,
 )
 from emporium.core.contracts.rules.supply_rules import (
+    DEDUCT,
     NOT_WITH_CAPACITY,
+    choice_rule,
     limit_problem,
+    missing_choices,
     supply_problems,
     with_defaults,
 )
@@ -113,6 +121,19 @@ def check_limit(before: Document, change: Document, prefix: str) -> None:
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
 
 
+def check_choices(
+    items: Mapping[str, Mapping[str, Any]], changes: Sequence[Document], *, is_batch: bool
+) -> None:
+    """Reject changes that must set `deduct_earlier_sales` (see `missing_choices`)."""
+    for at, used in missing_choices(items, changes):
+        field = f"items[{at}].uses" if is_batch else "uses"
+        raise errors.BadRequest(
+            field,
+            f"{field} {choice_rule(used)}; first turn on {DEDUCT} for {used}, and for a gift turn"
+            " it off again afterwards. A batch can also set it to true or false with this change",
+        )
+
+
 def removable_nulls(change: Document) -> list[str]:
     """The fields in `REMOVALS` that are null in a change, as it was sent."""
     return [name for name in REMOVALS if change.get(name, UNSET) is None]
@@ -122,7 +143,8 @@ def check_nulls(before: Document, change: Document, prefix: str) -> None:
     """Reject a null in place of a value that the item has. It could be an unset field of the
     sender's encoder or an intended removal, and either guess could oversell."""
     for name in removable_nulls(change):
-        if before.get(name) is not None:
+        is_shown_as_null = name == "capacity" and before.get(name) == NO_OWN_LIMIT
+        if before.get(name) is not None and not is_shown_as_null:
             raise errors.BadRequest(
                 prefix + name,
                 f"{prefix}{name} is null, but item {before['item']} has a value; omit the field to"

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import batched
-from typing import Final
+from typing import Final, NamedTuple
 
-from msgspec import to_builtins
+from msgspec import structs, to_builtins
 
 from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
@@ -14,11 +14,15 @@ from emporium.core.contracts.messages.catalog_requests import (
     ItemList,
     ItemView,
     NoOutcome,
+    StockTaken,
+    TakeRefused,
 )
 from emporium.core.contracts.messages.offers import ReadOffers
+from emporium.core.contracts.messages.reports import ItemFigures
 from emporium.core.contracts.messages.shop_requests import EditItems, ItemEdit, ItemsWritten
 from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL
-from emporium.core.contracts.rules.extended import attributes_of, batch_of, editing
+from emporium.core.contracts.rules.extended import attributes_of, batch_of, edited_values, editing
+from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.shop_limits import MAX_EDITED_ITEMS
 from emporium.core.contracts.rules.supply_rules import DEDUCT, starts_deducting
 from emporium.core.ops import errors
@@ -26,12 +30,14 @@ from emporium.core.ops.random_ids import new_request_id
 from emporium.roles.frontend.api.bodies.representations import item_of
 from emporium.roles.frontend.api.bodies.write_requests import (
     Document,
+    check_choices,
     check_limit,
     check_nulls,
     json_of,
     removable_nulls,
 )
 from emporium.roles.frontend.api.routes.item_export import pages
+from emporium.roles.frontend.api.routes.sales import read_figures
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing.feature_level import known_enabled
 from emporium.roles.frontend.routing.permits import single_permit
@@ -40,15 +46,23 @@ from emporium.roles.frontend.routing.reading import LEADER_FIRST
 _LIMITS: Final = frozenset({"uses", "capacity", "restock"})
 
 
+class Deductions(NamedTuple):
+    """The items for which an edit needs `deduct`. If the catalog is expected to reject the edit,
+    they are `after` it, so that the rejection changes nothing."""
+
+    before: Sequence[str] = ()
+    after: Sequence[str] = ()
+
+
 async def check(
     dependencies: FrontendDependencies,
     write: ChangeItem | EditItems,
     bodies: Sequence[Document],
     *,
     is_batch: bool,
-) -> list[str]:
-    """Check a write against the items, and return those for which `deduct` must be called first.
-    `bodies` has its changes as they were sent. Raises BadRequest."""
+) -> Deductions:
+    """Check a write against the items. `bodies` has its changes as they were sent. Raises
+    BadRequest and NotServing."""
     edits = [write] if isinstance(write, ChangeItem) else write.items
     changes, names = [*map(json_of, edits)], set[str]()
     counts = known_enabled(dependencies.cluster, EARLIER_SALES_LEVEL)
@@ -56,7 +70,7 @@ async def check(
         if removable_nulls(body) or (counts and change.keys() & _LIMITS):
             names |= {change["item"], *(change.get("uses") or ())}
     if not names:
-        return []
+        return Deductions()
     async with single_permit():
         items = await read_items(dependencies, names)
     deducting = starts_deducting(items, changes) if counts else []
@@ -68,14 +82,50 @@ async def check(
                 check_limit(before, change, prefix)
             if change["item"] in deducting and attributes_of(edit).if_revision:
                 _ask_for_choice(prefix + DEDUCT)
+        if counts:
+            check_choices(items, changes, is_batch=is_batch)
     except errors.BadRequest:
         # The items may have changed since the first attempt, whose response a retry must get.
-        query = FindOutcome(write.request_id)
-        found = await dependencies.reader.ask_async("catalog", query, LEADER_FIRST)
-        if isinstance(found, NoOutcome):
+        if not await _is_used(dependencies, write.request_id):
             raise
-        return []
-    return deducting
+        return Deductions()
+    if not deducting or isinstance(write, ChangeItem):
+        return Deductions()
+    async with single_permit():
+        if await _is_used(dependencies, write.request_id):
+            return Deductions()
+        will_fail = await _will_fail(dependencies, write.items)
+    return Deductions(after=deducting) if will_fail else Deductions(before=deducting)
+
+
+async def _is_used(dependencies: FrontendDependencies, key: str) -> bool:
+    """Whether the catalog has an outcome for this key, and so will write nothing."""
+    found = await dependencies.reader.ask_async("catalog", FindOutcome(key), LEADER_FIRST)
+    if not isinstance(found, NoOutcome | StockTaken | TakeRefused):
+        raise errors.NotServing("the catalog returned no result")
+    return not isinstance(found, NoOutcome)
+
+
+async def _will_fail(dependencies: FrontendDependencies, edits: Sequence[ItemEdit]) -> bool:
+    """Whether the items that the edits name show that the catalog will reject them."""
+    names = {each.item for each in edits}
+    names.update(used for each in edits for used, _ in attributes_of(each).uses)
+    figures: dict[str, ItemFigures] = {}
+    try:
+        for page in pages(sorted(names)):
+            found, _ = await read_figures(dependencies, page, {})
+            figures |= {name: x for name, x in found.items() if isinstance(x, ItemFigures)}
+    except errors.NotFound:
+        return True
+    stored = {name: attributes_of(each.view) for name, each in figures.items()}
+    written = {x.item: structs.replace(stored[x.item], **edited_values(x)) for x in edits}
+    for edit in edits:
+        item, capacity = figures[edit.item], written[edit.item].capacity
+        is_outdated = (seen := attributes_of(edit).if_revision) and seen != item.revision
+        units = (item.view.stock if capacity is None else capacity) + (edit.restock or 0)
+        if is_outdated or units < 0 or None not in (capacity, edit.stock):
+            return True
+    return first_problem(written, stored.get) is not None
 
 
 def _ask_for_choice(field: str) -> None:

@@ -20,7 +20,9 @@ from emporium.core.contracts.messages.reports import ItemFigures, ListUsers, Rea
 from emporium.core.contracts.preview.prediction import Item
 from emporium.core.contracts.preview.preview import affecting_users, preview
 from emporium.core.contracts.roles import GROUPS
+from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL
 from emporium.core.contracts.rules.limits import LINEARIZABLE
+from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.core.http.web import access, web
 from emporium.core.http.web.loop_routes import async_route
 from emporium.core.http.web.replies import Reply, json_reply
@@ -75,6 +77,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             before, prefix = {**items[change["item"]].fields}, f"items[{at}]."
             write_requests.check_nulls(before, body["change"][at], prefix)
             write_requests.check_limit(before, change, prefix)
+        if level >= EARLIER_SALES_LEVEL:
+            stored = {name: each.fields for name, each in items.items()}
+            write_requests.check_choices(stored, edits, is_batch=True)
         result = preview(items, created + edits, dependencies.clock.stamp_ms())
         return json_reply(result, 200, NO_STORE)
 
@@ -100,7 +105,11 @@ def _proposed(body: dict[str, Any]) -> tuple[_Changes, _Changes]:
     new, edits = ({"items": body.get(name, [])} for name in _BATCHES)
     created = write_requests.new_items("preview", new).items if new["items"] != [] else ()
     changed = write_requests.item_changes("preview", edits).items if edits["items"] != [] else ()
-    return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, changed)]
+    new_items = [*map(write_requests.json_of, created)]
+    for each in new_items:
+        if each.get(DEDUCT) is False:  # stored like an omitted field, so the edits cannot see it
+            del each[DEDUCT]
+    return new_items, [*map(write_requests.json_of, changed)]
 
 
 async def _read(

@@ -145,9 +145,13 @@ def _edit(
     if KEY_HEADER not in request.headers and any(each.restock for each in edits):
         detail = f"{KEY_HEADER} is required with restock, so that a retry does not add twice"
         raise errors.BadRequest(KEY_HEADER, detail)
-    deducting = run_blocking(item_edits.check(dependencies, write, bodies, is_batch=is_batch))
-    item_edits.deduct(dependencies, deducting)
+    deductions = run_blocking(item_edits.check(dependencies, write, bodies, is_batch=is_batch))
+    item_edits.deduct(dependencies, deductions.before)
     items, _, headers = _write(dependencies, write, started, is_batch=is_batch)
+    try:
+        item_edits.deduct(dependencies, deductions.after)  # a simultaneous change made it valid
+    except errors.NotServing as error:  # which would claim that nothing was written
+        raise errors.OutcomeUnknown(write.request_id) from error
     return items, headers
 
 
