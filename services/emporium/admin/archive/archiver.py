@@ -32,7 +32,6 @@ from emporium.admin.archive.source import (
 from emporium.admin.archive.target_check import check_target
 from emporium.admin.backup.object_store import Objects, StorageError
 from emporium.core.contracts.messages.archive import (
-    HAS_PROBLEM,
     LATE_S,
     MAX_PROBLEM,
     ROLLED_BACK,
@@ -332,7 +331,7 @@ class Archiver:
         try:
             length = self._source(ReadRows()).length
             if length <= tip.last:
-                return self.problem and HAS_PROBLEM + self.problem
+                return self.problem and f"has a problem: {self.problem}"
             orders = orders_in(self._source(ReadRows(length - 1, length)).rows[0], length)
         except LocalError:
             return f"is known to be {since}"

@@ -442,6 +442,18 @@ def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
         assert "3 ledger rows" in run("down", "--data", data, code=1)
 
 
+@pytest.mark.slow
+def test_down_fails_if_the_archive_vanished_after_the_last_change(tmp_path, run):
+    """`down && rm -rf data` would delete the only copy."""
+    data, archive = tmp_path / "data", tmp_path / "archive"
+    with running(data, "--archive", archive):
+        run("add-item", "a", "--price", 1, "--stock", 9, "--data", data)
+        eventually(lambda: any(archive.glob("*/ledger/0*.gz")), "an upload")
+        eventually(lambda: lag(run, "--data", data).get("archive_lag_rows") == 0, "no lag")
+        archive.rename(tmp_path / "volume")
+        assert str(archive) in run("down", "--data", data, code=1)
+
+
 def test_until_names_the_orders_whose_payment_it_undoes(tmp_path, run):
     """Their holds would expire, and their seats would be sold again."""
     shop, data = Shop(), tmp_path / "data"

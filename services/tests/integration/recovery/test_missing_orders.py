@@ -65,8 +65,9 @@ def test_the_archive_stops_a_rolled_back_machine_until_it_is_restored(machine):
     machine.up("--archive", "")
     assert_only_reads(machine)
     machine.up()
-    for command in re.findall(r"`emporium ([^`]+)`", assert_only_reads(machine))[:2]:
-        assert machine.run(*shlex.split(command)).returncode == 0
+    down, restore, *_ = re.findall(r"`emporium ([^`]+)`", assert_only_reads(machine))
+    assert machine.run(*shlex.split(down)).returncode == 1  # it warns of the archive's problem
+    assert machine.run(*shlex.split(restore)).returncode == 0
     machine.up()
     machine.sell(1)
     assert machine.orders() == machine.sold

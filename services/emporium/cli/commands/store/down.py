@@ -7,7 +7,6 @@ from emporium.admin.local_store.process_control import stop_supervisor
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_data, folder_of
 from emporium.cli.shared.stopping import DATA_STAYS, stop_processes
-from emporium.core.contracts.messages.archive import HAS_PROBLEM
 from emporium.core.ops.terminal import plural
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
@@ -22,7 +21,7 @@ def register(commands: Commands) -> None:
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:
     """Ask `up` to stop. If `up` was killed, stop its orphaned processes. The exit code is 1 if the
-    archive may lack changes, so that a script does not go on to delete the data."""
+    archive may lack changes or has a problem, so that a script does not delete the data next."""
     folder = folder_of(arguments)
     launcher = Launcher.running(folder, any_format=True)
     supervisor = launcher.supervisor()
@@ -37,7 +36,7 @@ def down_store(arguments: argparse.Namespace, console: Console) -> int:
     with contextlib.suppress(OSError, UnicodeError):
         result = folder.archive_result_file.read_text() or result
     console.line(result)
-    return int(result.startswith("Warning:") and HAS_PROBLEM not in result)
+    return int(result.startswith("Warning:"))
 
 
 def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:

@@ -11,8 +11,6 @@ MAX_PROBLEM: Final = 200
 ROLLED_BACK: Final = "the store may be missing orders"
 """The prefix of the archive problem that reports a rollback, which has its own remedy. Other
 processes recognize the problem by this text, which must therefore never change."""
-HAS_PROBLEM: Final = "has a problem: "
-"""Marks the final report of an archive that lacks no change of its store, but has a problem."""
 _LEVEL: Final = "-level-"
 
 
