@@ -213,6 +213,19 @@ class StoreFolder:
         """The file with the standard output and error of the process `name`."""
         return self.root / "logs" / f"{name}.log"
 
+    def was_used(self) -> bool:
+        """Whether the directory shows that it has had a store or an unfinished restore."""
+        return exists(self.store_file) or any(exists(self.root / name) for name in MARKERS)
+
+    def start_hint(self) -> str:
+        """How to start the store. Without replica data, a bare `up` would create another store."""
+        if any(each.name != "lock" for each in self.root.glob("replicas/*/*")):
+            return f"start it with {self.command('up')}, or pass --data DIR"
+        return (
+            "pass --data DIR, or run the `up` command with which the store was started, with all"
+            " its options; for a new store, see `emporium up --help`"
+        )
+
     def command(self, words: str) -> str:
         """Format `emporium WORDS` for a hint, adding `--data` if this directory requires it."""
         return f"`emporium {words}{self._option()}`"

@@ -558,8 +558,7 @@ class Launcher:
 
 
 def _no_store(folder: StoreFolder) -> LocalError:
-    hint = f"start one with {folder.command('up')}, or pass --data DIR"
-    return LocalError(f"no store is running in {folder.root}", hint)
+    return LocalError(f"no store is running in {folder.root}", folder.start_hint())
 
 
 def _alive_names(content: dict[str, Any] | None) -> list[str]:

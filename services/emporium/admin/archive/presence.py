@@ -18,26 +18,29 @@ _WATCH_S: Final = 2 * IDLE_MARK_MS // 1000
 _POLL_S: Final = 5
 
 
-def create_if_mounted(objects: Objects, data: Path) -> None:
-    """Create a new archive's directory, unless its volume may be missing. A missing volume leaves
-    an empty mount point or none, so the parent must have other files, be mounted, or lead to the
-    data directory `data`. Raises LocalError."""
-    if is_url(objects.url) or (path := Path(objects.url)).exists() or not path.parent.is_dir():
-        return
-    if path.parent.is_mount() or data.is_relative_to(path.parent) or any(path.parent.iterdir()):
-        objects.put(MOUNTED, b"")
+class NoArchiveError(LocalError):
+    """A directory has no archive. Either the archive is new, or its volume is missing."""
+
+
+def seems_new(archive: Path, data: Path) -> bool:
+    """Whether the archive's directory can be created without asking. Its volume must be present:
+    the parent is a mount point, or also has the data directory `data`. Another archive there
+    suggests that the name is mistyped."""
+    parent = archive.parent
+    is_present = parent.is_mount() or (parent == data.parent and parent.is_dir())
+    return is_present and not archive.exists() and not any(parent.glob(f"*/{MOUNTED}"))
 
 
 def has_lost_store(objects: Objects, report: Report) -> bool:
     """Whether the archive may hold a store that should be restored. False only if it is certain
     that no store has archived an order or item change there. Raises LocalError if the archive is
-    unreachable, or if a store still writes to it."""
+    unreachable, or if a store still writes to it; for an unmarked directory, NoArchiveError."""
     survey = Survey(objects)
     if survey.tips:
         report(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
         _expect_no_writer(survey)
     elif not (survey.doubts or is_url(objects.url)) and objects.get(MOUNTED) is None:
-        raise LocalError(
+        raise NoArchiveError(
             f"{objects.url} has no archive, but its volume may not be mounted",
             "mount it; only if this store has never run, create the directory and run"
             f" `touch {shlex.quote(f'{objects.url}/{MOUNTED}')}`",

@@ -71,8 +71,5 @@ def store_in(folder: StoreFolder) -> dict[str, Any]:
     """The store.json of the store in `folder`. Raises LocalError when there is no store."""
     store = read_store(folder)
     if store is None:
-        raise LocalError(
-            f"there is no store in {folder.root}",
-            f"create one with {folder.command('up')}, or pass --data DIR",
-        )
+        raise LocalError(f"there is no store in {folder.root}", folder.start_hint())
     return store

@@ -6,8 +6,9 @@ archiving, and a copy must not write to its original's archive.
 
 import argparse
 import os
+from pathlib import Path
 
-from emporium.admin.archive.presence import create_if_mounted, has_lost_store
+from emporium.admin.archive.presence import MOUNTED, NoArchiveError, has_lost_store, seems_new
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.store_backup import HAD_ARCHIVE, check_stopped
 from emporium.admin.backup.unfinished import is_empty, mark_if_empty, restoring, unmark
@@ -31,12 +32,35 @@ def restore_lost_store(
         return
     check_stopped(folder)
     with open_target(target, patient=True) as objects:
-        create_if_mounted(objects, folder.root)
-        is_lost = has_lost_store(objects, console.line)
+        try:
+            is_lost = has_lost_store(objects, console.line)
+        except NoArchiveError:
+            if not _may_create(Path(objects.url), folder, console):
+                raise
+            objects.put(MOUNTED, b"")
+            # The volume may have been mounted while the question was open.
+            is_lost = has_lost_store(objects, console.line)
     if is_lost or (folder.restoring_file.exists() and not unmark(folder)):
         mark_if_empty(folder)
         with restoring(folder), backup_from(target, folder, console) as backup:
             place(folder, backup, arguments.mode, console)
+
+
+def _may_create(archive: Path, folder: StoreFolder, console: Console) -> bool:
+    """Whether an empty store may create its archive. Raises CommandLineError on a refusal."""
+    if folder.was_used():
+        return False
+    if seems_new(archive, folder.root):
+        return True
+    if not can_ask():
+        return False
+    require_yes(
+        console,
+        "start",
+        f"{archive} has no archive, so this creates a new store. If the store has run before, its"
+        " seats would be sold again: mount the archive's volume, or correct the path.",
+    )
+    return True
 
 
 def confirm_target(

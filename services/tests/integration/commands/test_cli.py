@@ -138,7 +138,7 @@ def test_down(up: Up, run) -> None:
     run("down")
     assert up.ends() == 0
     text = run("status", code=1)
-    assert "`emporium up " in text
+    assert "`emporium up --data " in text
 
 
 def test_down_after_up_was_killed(up: Up, run, folder: StoreFolder) -> None:

@@ -212,6 +212,7 @@ def test_a_wrong_store_file_is_refused(run, tmp_path: Path, text: str) -> None:
 def test_a_hint_is_a_valid_shell_command(run, tmp_path: Path) -> None:
     """A path with blanks and special characters is quoted."""
     root = tmp_path / "my $HOME's store"
+    (root / "replicas/catalog-0/journal").mkdir(parents=True)
     text = run("status", "--data", root, code=1)
     hint = text.splitlines()[1].split("`")[1]
     words = subprocess.run(
@@ -254,7 +255,7 @@ def test_a_failed_up_removes_only_its_own_files(run, config: Path, tmp_path: Pat
 
 
 def test_a_command_without_a_running_store(run, tmp_path: Path) -> None:
-    """Every command reports that no store runs."""
-    for words in (["status"], ["down"], ["kill", "catalog-0"], ["start", "order-0"]):
-        text = run(*words, "--data", tmp_path, code=1)
-        assert "`emporium up " in text
+    """No command offers a bare `up`, which would start a bookstore where a shop was lost."""
+    for line in ("status", "down", "kill catalog-0", "start order-0", "verify"):
+        text = run(*line.split(), "--data", tmp_path, code=1)
+        assert "`up`" in text and "up --data" not in text

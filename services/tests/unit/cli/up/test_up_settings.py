@@ -346,6 +346,60 @@ def test_an_unmounted_archive_starts_no_store(up, data, tmp_path, below):
     assert not data.exists() and not list(mount.iterdir())
 
 
+@pytest.mark.parametrize("place", ["data", "media/OTHER/data"])
+def test_another_disk_does_not_prove_that_the_archive_is_new(up, tmp_path, place):
+    """Not even if it has the data directory. A script gets the remedy, which works."""
+    (tmp_path / "media/OTHER").mkdir(parents=True)
+    archive, root = tmp_path / "media/BACKUP", tmp_path / place
+    assert f"BACKUP/{presence.MOUNTED}" in up("--archive", archive, root=root, code=1).text
+    assert not archive.exists() and not root.exists()
+    archive.mkdir()
+    (archive / presence.MOUNTED).touch()
+    up("--archive", archive, root=root)
+
+
+@pytest.mark.parametrize("is_mount", [False, True])
+def test_a_mistyped_archive_starts_no_store(up, data, tmp_path, monkeypatch, is_mount):
+    """The first one needs no question, beside the data or at the top of a mounted disk."""
+    disk = tmp_path / ("disk" * is_mount)
+    disk.mkdir(exist_ok=True)
+    monkeypatch.setattr("pathlib.Path.is_mount", lambda path: is_mount and path == disk)
+    up("--archive", disk / "shop")
+    shutil.rmtree(data)
+    up("--archive", disk / "shpo", code=1)
+    assert not (disk / "shpo").exists()
+
+
+@pytest.mark.parametrize("below", ["", "shop", "shops/gala"])
+def test_a_new_archive_is_confirmed_at_a_terminal(up, data, tmp_path, reply, below):
+    """Nothing is created before that."""
+    (disk := tmp_path / "disk2").mkdir()
+    reply("no")
+    up("--archive", disk / below, code=2)
+    assert not data.exists() and not list(disk.iterdir())
+    reply("yes")
+    assert up("--archive", disk / below).archive == str(disk / below)
+
+
+def test_an_archive_that_is_mounted_during_the_question_is_restored(up, data, lost, monkeypatch):
+    """The reply is then out of date."""
+    archive = data.parent / "media/BACKUP"
+    keyboard = mock.Mock(readline=lambda: shutil.copytree(lost, archive) and "yes")
+    monkeypatch.setattr("sys.stdin", keyboard)
+    up("--archive", archive)
+    assert restored_rows(data) == 3
+
+
+@pytest.mark.parametrize("trace", ["store.json", "formed", "archive-target", "restoring"])
+def test_a_directory_that_had_a_store_gets_no_new_archive(up, data, tmp_path, reply, trace):
+    """Not beside it, and not at a terminal."""
+    data.mkdir()
+    write_json(data / trace, {"if_exists": True})
+    reply("yes")
+    up("--archive", tmp_path / "archive", code=1)
+    assert list(tmp_path.iterdir()) == [data] and list(data.iterdir()) == [data / trace]
+
+
 @pytest.mark.parametrize("keeps", [False, True])
 def test_a_restored_store_needs_a_choice_of_archive(up, data, lost, run, keeps):
     """It is either the successor or a drill. The choice is remembered."""
