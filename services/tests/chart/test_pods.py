@@ -449,6 +449,18 @@ def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path,
     run(*pods("place", tmp_path / "restored", ACCEPT))
 
 
+def test_a_backup_of_an_archived_release_asks_for_an_archive(
+    root: Path, tmp_path: Path, run
+) -> None:
+    """Otherwise the restored store would silently stop archiving."""
+    variable = '{"name": "EMPORIUM_ARCHIVE", "value": "s3://bucket/shop"}, '
+    path = root / "bookstore-emporium-catalog.json"
+    path.write_text(path.read_text().replace('"env": [', f'"env": [{variable}'))
+    run(*pods("pull", tmp_path / "pulled"))
+    run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
+    assert "--archive" in run("restore", tmp_path / "file", "--data", tmp_path / "restored")
+
+
 @pytest.mark.parametrize("result", ["Succeeded", "Failed"])
 def test_the_audit_log_includes_finished_backups(root: Path, run, result: str) -> None:
     """A waiting backup has no log, and a recent backup does not shorten the period covered."""

@@ -1,6 +1,7 @@
 """Archives the store of `emporium up`, and compares a stopped store with its archive."""
 
 import contextlib
+import shlex
 import signal
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,6 +11,8 @@ from emporium.admin.archive.bases import Retention
 from emporium.admin.archive.gap import Gap, gap_in_history, gap_in_table
 from emporium.admin.archive.layout import History, Report
 from emporium.admin.archive.markers import find_end
+from emporium.admin.archive.outdated import expect_current_at_new_target, expect_current_restore
+from emporium.admin.archive.presence import MOUNTED, seems_new
 from emporium.admin.archive.proofs import place_proofs, read_ends
 from emporium.admin.archive.source import CatalogLeader
 from emporium.admin.backup.object_store import open_target
@@ -18,7 +21,10 @@ from emporium.admin.inspect.survey import NONE_MISSING, Comparison, compare_grou
 from emporium.admin.inspect.verify import members_of, read_groups
 from emporium.admin.local_store.description import store_in
 from emporium.admin.local_store.last_run import is_copy_without
+from emporium.core.ops.config.archive_target import is_url
 from emporium.core.ops.config.settings import SETTINGS, Address
+from emporium.core.ops.files import RESTORE
+from emporium.core.ops.paths import exists
 from emporium.core.storage.row_table import Progress, RowsOfFile
 from emporium.local import processes
 from emporium.local.errors import LocalError
@@ -78,6 +84,19 @@ def place_end(target: str, folder: StoreFolder, warn: Report) -> None:
     """Write the number and hash of the last archived row to a stopped store's catalog replicas, so
     that they can detect that they lack it."""
     place_proofs(target, _catalogs(folder), warn)
+
+
+def check_restored(target: str, folder: StoreFolder, *, is_new_target: bool) -> None:
+    """Raise LocalError if the store was restored without changes that `target` has."""
+    catalogs = _catalogs(folder)
+    restore = f"run {folder.command(f'restore {shlex.quote(target)}')}"
+    if any(exists(each / RESTORE) for each in catalogs):
+        with open_target(target) as objects:
+            if not is_url(objects.url) and seems_new(Path(objects.url), folder.root):
+                objects.put(MOUNTED, b"")
+        expect_current_restore(target, catalogs, restore)
+    elif is_new_target:
+        expect_current_at_new_target(target, catalogs, restore)
 
 
 def _catalogs(folder: StoreFolder) -> list[Path]:

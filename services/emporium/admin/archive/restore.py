@@ -120,7 +120,13 @@ def read_archive(
     survey = Survey(objects)
     name = survey.choose(history, until, warn)
     check(survey.tips[name], survey.tips)
-    return read_history(survey, name, scratch, warn, progress, until)
+    found = read_history(survey, name, scratch, warn, progress, until)
+    if until or history:
+        return found
+    # The operator has chosen to omit nothing. Name the group as the source, as a backup file does,
+    # so that the state is compared with the archive again before it sells (see `outdated`).
+    catalog = replace(found.backup.catalog, group=name.partition("-")[0])
+    return replace(found, backup=replace(found.backup, catalog=catalog))
 
 
 def read_history(

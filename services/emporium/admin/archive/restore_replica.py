@@ -24,6 +24,7 @@ from typing import Final
 
 from emporium.admin.archive.choice import Survey
 from emporium.admin.archive.layout import Header
+from emporium.admin.archive.outdated import expect_current_restore
 from emporium.admin.archive.presence import has_lost_store
 from emporium.admin.archive.proofs import place_proofs
 from emporium.admin.archive.restore import Restored, add_options, read_archive, settings_of
@@ -60,6 +61,7 @@ _REJOINS: Final = "Not restoring: the store is running, and this replica recover
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
+_PLACE_ARCHIVE: Final = "run `emporium restore` with that archive, and then `emporium pods place`"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods can reach its server and may list and read it. The restore is"
@@ -183,6 +185,8 @@ def _restore(given: argparse.Namespace) -> str:
     remove_abandoned(data)
     if _is_in_use(data):
         (data / _PENDING).unlink(missing_ok=True)
+        if given.archive:
+            expect_current_restore(given.archive, [data], _PLACE_ARCHIVE)
         if given.if_exists:
             place_proofs(given.archive or given.source, [data], print)
         return "Not restoring: this volume already has a store."

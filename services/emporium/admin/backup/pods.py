@@ -24,7 +24,7 @@ from typing import IO, Any, Final, Protocol
 
 from emporium.admin.backup import in_pod
 from emporium.admin.backup.rotation import BackupLedger, Position, require_one_history
-from emporium.admin.backup.store_backup import StoreBackup, read_store_backup
+from emporium.admin.backup.store_backup import HAD_ARCHIVE, StoreBackup, read_store_backup
 from emporium.admin.inspect import quarantine
 from emporium.admin.inspect.survey import PULLED
 from emporium.admin.kubectl_messages import Messages
@@ -400,6 +400,7 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
             f"{folder.root} already contains data", "choose a new directory with --data"
         )
     store: dict[str, Any] = {PULLED: True}
+    has_archive = False
     for role in GROUPS:
         statefulset = pods.statefulset(role)
         store["edition"] = _setting(statefulset, "EDITION")
@@ -408,9 +409,13 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
         if dialect := _dialect(statefulset):
             store["dialect"] = dialect
         configured = _decimals(statefulset)
+        has_archive |= bool(_setting(statefulset, "ARCHIVE", ""))
     folder.make()
-    if private := _setting(statefulset, "PRIVATE", ""):
-        write_json(folder.settings_file, fenced({"PRIVATE": private}))
+    settings = {"PRIVATE": private} if (private := _setting(statefulset, "PRIVATE", "")) else {}
+    if has_archive:
+        settings[HAD_ARCHIVE] = "true"
+    if settings:
+        write_json(folder.settings_file, fenced(settings))
     store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
     write_json(folder.store_file, store | decimals_record(configured))
     recorded: list[int] = []

@@ -92,8 +92,8 @@ _ALL_SETTINGS_VERSION = 9
 """The first backup version that certainly has all settings. An older backup may come from a release
 that did not save every option of `emporium up`."""
 HAD_ARCHIVE = "had_archive"
-"""A key in the backup of a store with an archive. A restore copies it to settings.json, where it
-stays until `up` has been told whether to archive."""
+"""A key in the backup of a store with an archive. A restore or `pods pull` writes it to
+settings.json, where it stays until `up` has been told whether to archive."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -288,7 +288,7 @@ def _take_backup(
         settings=portable_settings(folder),
         order_counts={role: states[role].sales.orders for role in ROLES},
         price_decimals=decimals_in(store),
-        had_archive=bool(_settings(folder).get("ARCHIVE")),
+        had_archive=any(map(_settings(folder).get, ("ARCHIVE", HAD_ARCHIVE))),
     )
 
 

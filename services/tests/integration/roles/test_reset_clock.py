@@ -62,7 +62,7 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     assert any("/v1/cluster/clock" in each.read_text() for each in logs)
     run("verify", "--all")
     run("backup", tmp_path / "backup")
-    for source in (archive, tmp_path / "backup"):
+    for source in (tmp_path / "backup", archive):
         with restored(source, "--archive", archive):
             run("buy", "ticket")
 

@@ -7,10 +7,11 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from emporium.admin.archive.local_store import place_end
+from emporium.admin.archive.local_store import check_restored, place_end
 from emporium.admin.inspect.replay import has_sales
 from emporium.admin.local_store.description import store_in
 from emporium.cli.shared import archive
+from emporium.cli.shared.archive import archive_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.item_files import add_item_options
 from emporium.cli.shared.option_groups import COURSE, SHORT_USAGE
@@ -128,6 +129,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     restore_lost_store(arguments, folder, console)
     requested = requested_store(arguments, folder)
     confirm_target(arguments, requested, folder, console)
+    if target := dict(requested.plan.settings).get("ARCHIVE"):
+        check_restored(target, folder, is_new_target=target != archive_of(folder))
     launcher = Launcher(folder, requested.plan)
     with (
         contextlib.ExitStack() as output,
@@ -147,7 +150,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
-            if target := dict(launcher.plan.settings).get("ARCHIVE"):
+            if target:
                 place_end(target, folder, lambda line: console.line(line, "yellow"))
             _start(launcher, console, requested)
             archiving.enter_context(archive.while_up(launcher, requested.design, console))
