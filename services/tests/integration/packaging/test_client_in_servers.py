@@ -67,11 +67,11 @@ SERVERS = [
 
 @pytest.fixture(scope="session")
 def uwsgi(tmp_path_factory):
-    """The command of uWSGI, which needs a C compiler to install."""
+    """The command of uWSGI."""
     target, lock = tmp_path_factory.mktemp("uwsgi"), ROOT / "requirements/uwsgi.txt"
     install = ["install", "--quiet", "--require-hashes", "--target", target, "-r", lock]
     subprocess.run([sys.executable, "-m", "pip", *install], check=True)
-    return [target / "bin/uwsgi", "--virtualenv", sys.prefix]
+    return ["env", f"PYTHONPATH={target}", target / "bin/uwsgi"]
 
 
 class Store:
