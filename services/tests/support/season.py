@@ -11,6 +11,7 @@ from collections import Counter
 
 from emporium.admin.importing.item_export import exported_pages
 from emporium.admin.importing.item_import import ItemImport
+from emporium.client.catalog import with_removals
 from emporium.editions.item_files import reader
 from emporium.local.errors import LocalError
 
@@ -140,7 +141,7 @@ class Season:
             {"item": a, "uses": self.typed[b]["uses"]} for a, b in ((one, other), (other, one))
         ]
         for batch in self.random.choice(([edits], [edits[:1], edits[1:]])):
-            self.store.client.change_items(batch)
+            self.store.client.change_items(map(with_removals, batch))
         for each in edits:
             self.typed[each["item"]]["uses"] = each["uses"]
 
@@ -164,7 +165,7 @@ class Season:
 
     def edit(self):
         name, field, value = self.new_value()
-        self.store.client.change_items([{"item": name, field: value}])
+        self.store.client.change_items([with_removals({"item": name, field: value})])
         self.typed[name][field] = value
 
     def export(self):

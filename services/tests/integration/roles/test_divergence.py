@@ -74,7 +74,7 @@ def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, statu
         assert not isinstance(client.buy("3", deadline_s=2), Recorded)
         status_shows(1, "ledger_mismatch", ["order-0"])
         assert client.get("/v1/cluster")["health"]["selling"] is False
-        assert client.order(sold.number).item == "4"
+        assert client.get(f"/v1/orders/{sold.number}?read=local")["item"] == "4"
 
 
 @pytest.mark.long

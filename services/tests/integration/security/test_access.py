@@ -196,6 +196,7 @@ def expected_status(rules, policy, rank, key, order_key):
     a manage or operator route got an unknown parameter; see `check_route`."""
     owner = key == order_key == CART_KEY and not rules.shop
     may_read = rank >= RANKS["read"] or not rules.restricted
+    settled = 400 if rank == RANKS["sell"] else 404 if key not in ("", order_key) else 200
     allowed, status = {
         "public": (True, 200),
         "absent": (True, 404),
@@ -206,7 +207,7 @@ def expected_status(rules, policy, rank, key, order_key):
         "ledger": (may_read, 200),
         "read": (rank >= RANKS["read"], 200),
         "purchase": (rank >= RANKS["sell"] or not rules.restricted, 200),
-        "settle": (rank >= RANKS["sell"] or owner, 400 if rank == RANKS["sell"] else 200),
+        "settle": (rank >= RANKS["sell"] or owner, settled),
         "manage": (rank >= RANKS["manage"], 400),
         "operator": (rank >= RANKS["operator"], 400),
     }[policy]

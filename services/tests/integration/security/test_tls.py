@@ -63,7 +63,7 @@ def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path
 @pytest.mark.slow
 def test_an_order_ends_a_poll_over_https_and_stays_off_the_health_ports(tmp_path: Path) -> None:
     """Those ports are always plain."""
-    certificate, key, ca = Authority(tmp_path / "ca").files("all")
+    certificate, key, ca = Authority(tmp_path / "ca", strict=True).files("all")
     https = (("HTTPS_CERT_FILE", certificate), ("HTTPS_KEY_FILE", key), ("HTTPS_OFFSET", "50"))
     counts = {"frontend": 1, "catalog": 1, "order": 1}
     with LocalCluster.fresh(counts, settings=https) as cluster, ThreadPoolExecutor() as pool:
