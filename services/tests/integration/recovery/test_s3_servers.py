@@ -66,7 +66,8 @@ def test_a_sale_is_restored(server, tmp_path):
     data, target = tmp_path / "data", f"s3://{server.bucket}/sale"
     with running(data, "--archive", target) as store:
         use_everything(sender(store))
-        assert main(["down", "--data", str(data)]) == 0
+        # Garage's missing conditional writes are a problem of the archive.
+        assert main(["down", "--data", str(data)]) == (server.program == "garage")
     shutil.rmtree(data)
     assert main(["verify", "--archive", target]) == 0
     assert main(["restore", target, "--data", str(data)]) == 0
