@@ -39,7 +39,7 @@ from emporium.admin.inspect.replay import (
 )
 from emporium.admin.inspect.standalone import StandaloneFolder
 from emporium.admin.inspect.survey import GroupSurvey, remedy, survey_group
-from emporium.contracts.edition import COURSE
+from emporium.contracts.edition import COURSE, SHOP
 from emporium.core.contracts.messages.missing_orders import PROCEDURE, source_text
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.price_decimals import (
@@ -92,8 +92,9 @@ _ALL_SETTINGS_VERSION = 9
 """The first backup version that certainly has all settings. An older backup may come from a release
 that did not save every option of `emporium up`."""
 HAD_ARCHIVE = "had_archive"
-"""A key in the backup of a store with an archive. A restore or `pods pull` writes it to
-settings.json, where it stays until `up` has been told whether to archive."""
+"""A key in a backup's header. Before 0.8.0 it is absent, and a shop is then assumed to have had an
+archive. A restore or `pods pull` writes it to settings.json, where it stays until `up` has been
+told whether to archive."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -367,7 +368,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         **backup.preset,
         **decimals_record(backup.price_decimals),
         "settings": backup.settings,
-        **({HAD_ARCHIVE: True} if backup.had_archive else {}),
+        HAD_ARCHIVE: backup.had_archive,
     }
     yield json.dumps(header) + "\n"
     for role in ROLES:
@@ -398,7 +399,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
             preset,
             dict(header.get("settings", {})),
             price_decimals=decimals_in(header),
-            had_archive=bool(header.get(HAD_ARCHIVE)),
+            had_archive=bool(header.get(HAD_ARCHIVE, header["edition"] == SHOP)),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(

@@ -70,7 +70,7 @@ def confirm_target(
     if "ARCHIVE" not in dict(requested.plan.settings):
         if arguments.archive is None and HAD_ARCHIVE in (read_json(folder.settings_file) or {}):
             raise CommandLineError(
-                f"{folder.root} was restored from a store that had an archive",
+                f"{folder.root} was restored from a store that may have had an archive",
                 "add --archive TARGET if it replaces that store, or --archive '' for a drill",
             )
     elif requested.run and (target := unconfirmed_archive(folder, requested.run)):

@@ -417,3 +417,11 @@ def test_a_backup_file_says_whether_its_store_had_an_archive(up, data, tmp_path,
     run("backup", tmp_path / "file", "--data", tmp_path / "store")
     run("restore", tmp_path / "file", "--data", data)
     up(code=2 if archived else 0)
+
+
+def test_a_shops_released_backup_needs_a_choice_of_archive(up, data, tmp_path, run):
+    """It does not say whether its store had one."""
+    unpack("7f5e88bf-references", tmp_path)
+    run("restore", tmp_path / "backup", "--data", data)
+    assert "--archive" in up(code=2).text
+    up("--archive", "")
