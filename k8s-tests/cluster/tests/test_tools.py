@@ -124,12 +124,12 @@ def test_go_is_needed_only_for_a_build(monkeypatch: pytest.MonkeyPatch, tmp_path
 
 
 def test_an_old_go_is_refused(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """It couldn't download the toolchain that a module names."""
+    """The modules require a newer one."""
     go = tmp_path / "go"
     go.write_text("#!/bin/sh\necho go version go1.19.8 linux/amd64\n")
     go.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    with pytest.raises(ToolError, match=r"go1\.19\.8.*\n.*1\.21"):
+    with pytest.raises(ToolError, match=r"go1\.19\.8.*\n.*1\.27"):
         go_build.require_go()
 
 
