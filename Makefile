@@ -36,7 +36,11 @@ KILLS ?= 20
 # A set PYTHON is taken as it is; otherwise the first of these that is new enough.
 PYTHON ?=
 CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.15)
-GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 15))
+NEW_ENOUGH := import sys; sys.exit(sys.version_info < (3, 15))
+GOOD_ENOUGH := import venv, ensurepip; $(NEW_ENOUGH)
+# For programs that need no .venv. If no Python is new enough, they say so themselves.
+HOST_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
+  "$$each" -c '$(NEW_ENOUGH)' 2>/dev/null && echo "$$each" && break; done) $(CANDIDATES))
 
 .DEFAULT_GOAL := help
 

@@ -22,10 +22,7 @@ chart-render: $(READY) ## Regenerate the chart's values schema, README and examp
 
 ##@ Install on Kubernetes
 
-# The installer needs no .venv. If no Python is new enough, it says so itself.
-INSTALLER_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
-  "$$each" -c 'import tomllib' 2>/dev/null && echo "$$each" && break; done) $(CANDIDATES))
-INSTALLER = $(INSTALLER_PYTHON) images/install.py --namespace="$(NAMESPACE)" \
+INSTALLER = $(HOST_PYTHON) images/install.py --namespace="$(NAMESPACE)" \
   --release="$(or $(RELEASE),shop)"
 INSTALL_OPTIONS = --context="$(CONTEXT)" --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
 

@@ -5,4 +5,4 @@
 # exists, and are otherwise built with Go. Progress goes to standard error.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-exec "${PYTHON:-python3}" "$here/cluster/cluster.py" tool "$@"
+exec "${PYTHON:-$(command -v python3.15 || echo python3)}" "$here/cluster/cluster.py" tool "$@"

@@ -6,7 +6,7 @@
 #   YES=1                              answer the question about money and data
 #   UNLOCK=ID                          break the state's lock of a run that was killed
 
-AWS := $(or $(PYTHON),python3) terraform/aws.py
+AWS = $(or $(PYTHON),$(HOST_PYTHON)) terraform/aws.py
 # DRY_RUN and KEEP_STATE, which only hold back, count from the environment too; the others only when
 # they are said to make itself: a NAME or a TAG that a shell happens to have is none of ours.
 said = $(if $(findstring command line,$(origin $(1))),$($(1)))

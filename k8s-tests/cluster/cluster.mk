@@ -2,7 +2,7 @@
 # Included by the Makefile at the top, and run from there.
 
 NODES ?= 3
-CLUSTER := $(or $(PYTHON),python3) k8s-tests/cluster/cluster.py
+CLUSTER = $(HOST_PYTHON) k8s-tests/cluster/cluster.py
 
 ##@ Local Kubernetes cluster
 
