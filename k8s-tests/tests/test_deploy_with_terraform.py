@@ -316,7 +316,8 @@ def test_destroy_after_a_failed_installation(store: Shop, terraform: Terraform) 
 
 @pytest.mark.parametrize("bucket", ["minio"], indirect=True)
 def test_a_wrong_bucket_fails_the_apply(store: Shop, terraform: Terraform, bucket: Bucket) -> None:
-    """The next apply repeats only the check, and later upgrades do not need the bucket."""
+    """The store keeps selling, the next apply repeats only the check, and later upgrades do not
+    need the bucket. An empty store would wait for the bucket instead."""
 
     def values(name: str, deadline_s: int) -> str:
         access = {"endpoint": bucket.server.endpoint, "existingSecret": SECRET}
@@ -331,8 +332,9 @@ def test_a_wrong_bucket_fails_the_apply(store: Shop, terraform: Terraform, bucke
     store.make_namespace()
     bucket.grant(store.kubectl)
     with store.evidence_of_failure():
+        apply(terraform, store, values(bucket.server.bucket, 120))
         with pytest.raises(ProgramError) as failure:
-            apply(terraform, store, values("absent", 10))
+            terraform.run("apply", values("absent", 10))
         report(failure.value.output.partition("Error:")[2])
         assert "NoSuchBucket" in failure.value.output
         assert terraform.planned(values("absent", 10)) == {
