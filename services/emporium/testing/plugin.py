@@ -1,5 +1,7 @@
 """The pytest plugin. Every pytest run loads it, so the store is imported only on first use."""
 
+from __future__ import annotations  # pytest 8.4 evaluates the annotations of a fixture
+
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
