@@ -35,7 +35,7 @@ def main(url: str, item: str, token_file: str, token: str) -> int:
     """Returns 0 if every order succeeded and was deducted from the stock once."""
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
     Path(token_file).write_text(token, encoding="ascii")
-    while (before := stock(url, item)) is None:  # a new pod's NetworkPolicies may not apply yet
+    while (before := stock(url, item, token)) is None:  # NetworkPolicies may not apply yet
         time.sleep(PAUSE_S)
     print("customers: 1 backend without retries", flush=True)
     sent = failed = 0
@@ -44,15 +44,17 @@ def main(url: str, item: str, token_file: str, token: str) -> int:
         if failure := place_order(url, item, Path(token_file).read_text("ascii")):
             failed += 1
             print(time.strftime("%T"), failure, flush=True)
-    after = stock(url, item)
+    after = stock(url, item, Path(token_file).read_text("ascii"))
     print(f"{failed} of {sent} orders failed; the stock went from {before} to {after}")
     return 0 if sent and not failed and after == before - sent else 1
 
 
-def stock(url: str, item: str) -> int | None:
+def stock(url: str, item: str, token: str) -> int | None:
     """The item's stock, or None if it cannot be read."""
+    headers = {"Authorization": f"Bearer {token}"}
     try:
-        return int(direct_request("GET", f"{url}/v1/items/{item}", timeout=5).json()["stock"])
+        response = direct_request("GET", f"{url}/v1/items/{item}", headers=headers, timeout=5)
+        return int(response.json()["stock"])
     except OSError, KeyError:
         return None
 
