@@ -17,7 +17,8 @@ from tests.mutants.witnesses import PACKAGES, PATTERNS, Witness, sources
 from tests.support.in_memory.parts import Parts
 from tests.support.repository import SERVICES
 
-pytestmark = pytest.mark.slow
+# The other thread is xdist's, which a forked child does not use.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:This process .* multi-threaded")]
 
 SOURCE = '''
 LIMIT = 3
