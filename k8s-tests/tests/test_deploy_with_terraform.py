@@ -322,7 +322,7 @@ def test_a_wrong_bucket_fails_the_apply(store: Shop, terraform: Terraform, bucke
     def values(name: str, deadline_s: int) -> str:
         access = {"endpoint": bucket.server.endpoint, "existingSecret": SECRET}
         document = {
-            "archive": {"url": f"s3://{name}", "replicas": 1, **access},
+            "archive": {"url": f"s3://{name}", "replicas": 1, **access} if name else {},
             "backup": {"enabled": False},
             "catalog": {"replicas": 1},
             "client": {"smoke": {"deadlineSeconds": deadline_s}},
@@ -332,7 +332,7 @@ def test_a_wrong_bucket_fails_the_apply(store: Shop, terraform: Terraform, bucke
     store.make_namespace()
     bucket.grant(store.kubectl)
     with store.evidence_of_failure():
-        apply(terraform, store, values(bucket.server.bucket, 120))
+        apply(terraform, store, values("", 10))
         with pytest.raises(ProgramError) as failure:
             terraform.run("apply", values("absent", 10))
         report(failure.value.output.partition("Error:")[2])
