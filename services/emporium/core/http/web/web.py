@@ -47,6 +47,9 @@ KEY_HEADER: Final = "Idempotency-Key"
 JSON: Final = "application/json"
 CHANGES: Final = "emporium.changes"
 """The WSGI environment key that marks a GET request as a write."""
+_PREFETCH_HEADERS: Final = ("HTTP_SEC_PURPOSE", "HTTP_PURPOSE", "HTTP_X_PURPOSE", "HTTP_X_MOZ")
+"""A browser sends one of these only for a page that the user has not opened: the Fetch standard's
+`Sec-Purpose`, or its predecessor in Safari, older Chrome and older Firefox."""
 INTEGER: Final = re.compile(r"-?[0-9]{1,16}")
 ID_FORM: Final = KEY_FORM
 ID_RULE: Final = KEY_RULE
@@ -285,10 +288,13 @@ def refuse_foreign_pages() -> None:
 def changes_something(limits: Limits | None = None) -> None:
     """Mark this request as a write. A GET route with side effects, as in the course designs, calls
     this first. A route on the event loop must pass the app's `limits`. Raises MethodNotAllowed for
-    HEAD, and Forbidden for a cross-site request."""
-    current_request().environ[CHANGES] = True
+    HEAD, and Forbidden for a cross-site request or a browser's prefetch."""
+    environ = current_request().environ
+    environ[CHANGES] = True
     refuse_head()
     refuse_foreign_pages()
+    if not environ.keys().isdisjoint(_PREFETCH_HEADERS):
+        raise errors.Forbidden("this request writes, so it cannot be prefetched")
     if limits := limits or current_app.extensions.get(audit.LIMITS):
         audit.begin_write(limits)
 

@@ -114,6 +114,26 @@ def test_cross_site_gets_are_rejected_only_on_routes_that_change_state(role: str
     assert all_rules - refused == LOOKING[role]
 
 
+@pytest.mark.parametrize(
+    "headers",
+    [
+        *({"Sec-Purpose": each} for each in ("prefetch", "prefetch;prerender")),
+        *({name: "prefetch"} for name in ("Purpose", "X-Moz")),
+        {"X-Purpose": "preview"},
+    ],
+    ids=str,
+)
+@pytest.mark.parametrize("role", ROLES)
+def test_a_prefetch_is_rejected_only_on_routes_that_change_state(role, headers):
+    """No cache may reuse a 403 that has no explicit lifetime (RFC 9111, 4.2.2)."""
+    client = ROLES[role]()
+    for rule in gets(client) - {"/v1/cluster/events"}:
+        answer = client.get(example(rule), headers={SITE: "none", **headers})
+        assert (answer.status_code == 403) == (rule in CHANGING[role]), rule
+        if rule in CHANGING[role]:
+            assert (answer.cache_control.max_age, answer.expires) == (None, None)
+
+
 @pytest.mark.parametrize("role", ROLES)
 def test_every_get_response_ends_with_exactly_one_newline(role: str) -> None:
     """Terminals and line-oriented programs expect it."""
