@@ -98,7 +98,7 @@ class OrderBook:
     def placement(self, number: int) -> LedgerRecord | None:
         """The record that placed order `number`."""
         ledger = self._ledger
-        return ledger.record(self._locate(number)) if 0 < number <= ledger.orders else None
+        return ledger.record(self.row_of(number)) if 0 < number <= ledger.orders else None
 
     def latest(self, placed: LedgerRecord) -> LedgerRecord:
         """The record that gave an order its current state."""
@@ -156,7 +156,7 @@ class OrderBook:
         ledger, number = self._ledger, max(after, 0)
         last = min(number + count, ledger.orders)
         while number < last:
-            for record in ledger.placements(self._locate(number + 1), number, last - number):
+            for record in ledger.placements(self.row_of(number + 1), number, last - number):
                 number += 1
                 yield record
 
@@ -174,8 +174,8 @@ class OrderBook:
                     if each - last > _SKIPPED_ORDERS or each - number >= PAGE_ROWS:
                         break
                     last = each
-                first = self._locate(number)
-                end = first if last == number else self._locate(last)
+                first = self.row_of(number)
+                end = first if last == number else self.row_of(last)
                 texts, at = ledger.rows.after(first - 1, end, 4 * PAGE_ROWS, PAGE_BYTES), 0
                 remaining_bytes -= sum(map(len, texts))
                 counts = [orders_in(text, row) for row, text in enumerate(texts, first)]
@@ -312,14 +312,14 @@ class OrderBook:
         ledger = self._ledger
         if after >= ledger.orders:
             return
-        start = self._locate(after) if after > 0 else 0
+        start = self.row_of(after) if after > 0 else 0
         rows = ledger.rows.matching_numbers(event_keys.of_customer(customer), after=start)
         yield from self._placed_in(rows, customer)
 
     def newest(self, customer: str, before: int, limit: int) -> tuple[tuple[Order, ...], bool]:
         """Like `page`, for a customer's orders below the number `before` (0: all), newest first."""
         ledger = self._ledger
-        last = self._locate(before) - 1 if 0 < before <= ledger.orders else ledger.length
+        last = self.row_of(before) - 1 if 0 < before <= ledger.orders else ledger.length
         key = event_keys.of_customer(customer)
         rows = ledger.rows.matching_numbers(key, newest_first=True, last=last)
         page, more = first_page(self._placed_in(rows, customer), limit)
@@ -353,7 +353,7 @@ class OrderBook:
                 return change.number if row <= self._last else 0
         return 0
 
-    def _locate(self, number: int) -> int:
+    def row_of(self, number: int) -> int:
         """The row of an existing order, by binary search on the rows' order counts. A row adds at
         most one order, so a probe that is off by n orders is off by at least n rows."""
         ledger = self._ledger

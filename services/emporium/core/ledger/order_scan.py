@@ -1,22 +1,25 @@
-"""Finds orders by item, state and customer.
+"""Finds orders by item, state, customer and reference, in bounded steps.
 
-An index of items and states would slow every order. This module instead scans the ledger's rows in
-bounded steps, and decodes only the rows whose text could match.
+Each step takes its candidates from the narrowest source: the ledger's own index of customers, the
+`OrderIndex`, or else the rows themselves. Every candidate is then checked against its row.
+
+While the `OrderIndex` lacks rows, a step extends it and also scans. Finishing the index first would
+delay the first page, whose orders are often among the first rows that a scan reads.
 """
 
-import re
 from collections.abc import Iterable
 from itertools import islice
 from typing import Final
 
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord, Order
-from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED
 from emporium.core.contracts.messages.order_selection import SelectedOrders, SelectOrders
 from emporium.core.ledger import event_keys
 from emporium.core.ledger.order_book import PAGE_BYTES, OrderBook
+from emporium.core.ledger.order_index import OrderIndex, is_indexed
 from emporium.core.ledger.records import order_change_of, payload_bytes, places_order
-from emporium.core.ledger.row_pages import page_up_to
-from emporium.core.ledger.sales import Ledger, decode_row
+from emporium.core.ledger.row_pages import page_up_to, records_of
+from emporium.core.ledger.sales import Ledger
 from emporium.core.replication.snapshots.rows import limit_size
 
 STEP_ROWS: Final = 256
@@ -32,44 +35,43 @@ class OrderScan:
         self._next = max(query.cursor, 0) + self._direction  # the next order to examine
         if query.newest_first and not 0 < query.cursor <= self._watermark:
             self._next = self._watermark
-        words = query.wanted.items or [HELD] * (query.wanted.state in (HELD, EXPIRED))
-        self._could_match = re.compile("|".join(f'"{re.escape(each)}"' for each in words)).search
         self._orders: list[Order] = []
         self._times: list[tuple[int | None, int | None]] = []
-        self._bytes = self._skipped = 0
+        self._bytes = 0
 
     @property
     def _at_end(self) -> bool:
-        return not self._skipped < self._next <= self._watermark
+        return not 0 < self._next <= self._watermark
 
-    def skip_oldest(self, orders: int) -> None:
-        """Exclude the orders numbered 1 to `orders`, which the caller knows cannot match."""
-        self._skipped = orders
-        if not self._query.newest_first:
-            self._next = max(self._next, orders + 1)
-
-    def step(self, ledger: Ledger) -> bool:
-        """Examine up to `STEP_ROWS` more rows. Returns whether the page is complete."""
-        query, book = self._query, OrderBook(ledger, self._query.position)
-        if self._at_end or (start := book.placement(self._next)) is None:
+    def step(self, index: OrderIndex) -> bool:
+        """Examine up to `STEP_ROWS` more orders. Returns whether the page is complete."""
+        if self._at_end:
             return True
-        read = self._customer_rows if query.wanted.customer else self._rows
-        texts, last_row = read(ledger, start.number)
-        for placed in filter(places_order, map(decode_row, filter(self._could_match, texts))):
+        query, book = self._query, OrderBook(index.ledger, self._query.position)
+        wanted, examined_bytes = query.wanted, 0
+        if not wanted.customer and is_indexed(wanted) and index.extend(query.position):
+            placements, following = self._indexed(index, book)
+        else:
+            placements, following = self._scanned(index.ledger, book)
+        for placed in placements:
+            change = order_change_of(placed)
+            if examined_bytes >= PAGE_BYTES:
+                self._next = change.number
+                return False
+            examined_bytes += (size := payload_bytes(placed))
+            if not wanted.admits(change):
+                continue
             latest = book.latest(placed)
-            if query.wanted.state not in ("", order_change_of(latest).state):
+            if wanted.state not in ("", order_change_of(latest).state):
                 continue  # filter by state first, which is cheaper than building the order
-            if query.wanted.matches(order := book.as_of(placed, latest)):
+            if wanted.matches(order := book.as_of(placed, latest)):
                 if len(self._orders) >= query.limit or self._bytes >= PAGE_BYTES:
                     self._next = order.number
                     return True
                 self._orders.append(order)
                 self._times.append(_times(book, placed, latest))
-                self._bytes += payload_bytes(placed)
-        if query.newest_first:
-            self._next = ledger.orders_at(last_row - 1)
-        else:
-            self._next = ledger.orders_at(last_row) + 1
+                self._bytes += size
+        self._next = following
         return self._at_end
 
     def page(self) -> SelectedOrders:
@@ -78,15 +80,34 @@ class OrderScan:
         found = tuple(self._orders), tuple(self._times)
         return SelectedOrders(*found, cursor, self._watermark, query.position, query.chain)
 
-    def _rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
+    def _indexed(self, index: OrderIndex, book: OrderBook) -> tuple[Iterable[LedgerRecord], int]:
+        """The records that placed the index's next candidates, and the order to examine next."""
+        query = self._query
+        end = 0 if query.newest_first else self._watermark + 1
+        among = range(self._next, end, self._direction)
+        numbers, following = index.candidates(query.wanted, query.position, among, STEP_ROWS)
+        if query.newest_first:
+            return filter(None, map(book.placement, numbers)), following
+        return book.placements_of(numbers), following
+
+    def _scanned(self, ledger: Ledger, book: OrderBook) -> tuple[Iterable[LedgerRecord], int]:
+        """Like `_indexed`, but reads the next rows."""
+        read = self._customer_rows if self._query.wanted.customer else self._rows
+        texts, last_row = read(ledger, book.row_of(self._next))
+        placements = filter(places_order, records_of(texts))
+        if self._query.newest_first:
+            return placements, ledger.orders_at(last_row - 1)
+        return placements, ledger.orders_at(last_row) + 1
+
+    def _rows(self, ledger: Ledger, start: int) -> tuple[list[str], int]:
         """The rows to examine in one step, from row `start` on, and the last row number covered."""
         if not self._query.newest_first:
             texts = ledger.rows.after(start - 1, self._query.position, STEP_ROWS, PAGE_BYTES)
             return texts, start + len(texts) - 1
         texts = page_up_to(ledger, start, min(STEP_ROWS, start), PAGE_BYTES)
-        return reversed(texts), start - len(texts) + 1
+        return texts[::-1], start - len(texts) + 1
 
-    def _customer_rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
+    def _customer_rows(self, ledger: Ledger, start: int) -> tuple[list[str], int]:
         """Like `_rows`, but reads only the wanted customer's rows, through the ledger's index."""
         query, rows = self._query, ledger.rows
         key = event_keys.of_customer(query.wanted.customer)

@@ -30,7 +30,7 @@ from emporium.core.contracts.messages.order_requests import (
     Purchase,
     ReadOrder,
 )
-from emporium.core.contracts.messages.order_selection import SelectOrders
+from emporium.core.contracts.messages.order_selection import SearchOrders, SelectOrders
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.contracts.rules.extended import order_attributes, released_type
 from emporium.core.contracts.rules.limits import purchase_problem
@@ -135,6 +135,7 @@ class OrderService(Prefetching):
             reports.ListOrdersAt: reads.read_current,
             reports.ReadSales: reads.read_sales,
             SelectOrders: reads.select_orders,
+            SearchOrders: reads.select_orders,
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,
             OrdersSince: self._lookups.read,

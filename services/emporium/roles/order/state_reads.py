@@ -31,8 +31,8 @@ from emporium.core.contracts.messages.shop_requests import (
 )
 from emporium.core.contracts.rules.limits import LOCAL, level_problem, text_problem
 from emporium.core.ledger.event_feed import read_feed
-from emporium.core.ledger.item_creations import ItemCreations
 from emporium.core.ledger.order_book import OrderBook
+from emporium.core.ledger.order_index import OrderIndex
 from emporium.core.ledger.order_scan import OrderScan
 from emporium.core.ledger.records import order_change_of
 from emporium.core.ledger.sales_tally import SalesTally
@@ -63,7 +63,7 @@ class StateReads:
     def __init__(self, state: OrderState, lookups: OrderLookups, recorder: SaleRecorder) -> None:
         self._state, self._lookups, self._recorder = state, lookups, recorder
         self._tally = SalesTally(state.orders)
-        self._creations = ItemCreations(state.orders)
+        self._index = OrderIndex(state.orders)
 
     def list_orders(self, context: Context, request: Request) -> Steps:
         """Reply with a page of orders."""
@@ -82,13 +82,7 @@ class StateReads:
         return reply or HeldReply(self._found(request.payload))
 
     def select_orders(self, context: Context, request: Request) -> Steps:
-        """Reply to SelectOrders by scanning the ledger over several steps.
-
-        An order placed before the requested items existed cannot contain them. To let the scan skip
-        such orders, this method also searches for the rows that created the items. The search
-        alternates with the scan, because finishing it first would delay the first page if an item
-        was created long ago.
-        """
+        """Reply to SelectOrders by searching the ledger over several steps."""
         if reply := (yield from self._record_all(context, request)):
             return reply
         query: SelectOrders = request.payload
@@ -97,13 +91,11 @@ class StateReads:
         query = replace(query, limit=_page_limit(query.limit), position=at[0], chain=at[1])
         scan = OrderScan(self._state.orders, query)
         until = min(context.now + _SCAN_MS, request.deadline)
-        self._creations.include_new_rows()
         for _ in range(_SCAN_STEPS):
-            # Installing a snapshot replaces the ledger object, so the search must start again.
-            if self._creations.ledger is not self._state.orders:
-                self._creations = ItemCreations(self._state.orders)
-            scan.skip_oldest(self._creations.search(query.wanted.items))
-            if scan.step(self._state.orders) or context.now >= until:
+            # Installing a snapshot replaces the ledger object, so the index must start again.
+            if self._index.ledger is not self._state.orders:
+                self._index = OrderIndex(self._state.orders)
+            if scan.step(self._index) or context.now >= until:
                 break
             yield WaitForStep(context.now)
         return HeldReply(scan.page())

@@ -1,9 +1,11 @@
-"""The linearizable query for orders by item, state and customer."""
+"""The linearizable query for orders by item, state, customer and reference."""
 
 from typing import ClassVar
 
 from emporium.core.contracts.messages.catalog_requests import AnyOrder, Order
-from emporium.core.contracts.messages.events import Part
+from emporium.core.contracts.messages.events import OrderChange, Part
+from emporium.core.contracts.rules.extended import order_attributes
+from emporium.core.contracts.rules.folding import folded
 from emporium.core.replication.wire import Int64, Record
 
 
@@ -18,10 +20,30 @@ class OrderFilter(Part, frozen=True):
 
     def matches(self, order: Order) -> bool:
         """Whether the order passes every filter."""
+        return self.state in ("", order.state) and self.admits(order)
+
+    def admits(self, order: Order | OrderChange) -> bool:
+        """Whether the order passes every filter except the state. An `OrderChange` also has lines
+        for the used items, so it can pass although its order does not."""
+        return self.customer in ("", order.customer) and (
+            not self.items or any(line.item in self.items for line in order.lines)
+        )
+
+
+class OrderSearch(OrderFilter, frozen=True):
+    """Adds an exact `reference`, and a `text` that is either a whole reference or, ignoring case
+    and accents, a part of the customer."""
+
+    reference: str = ""
+    text: str = ""
+
+    def admits(self, order: Order | OrderChange) -> bool:
+        """Whether the order passes every filter except the state."""
+        reference = order_attributes(order).reference
         return (
-            self.customer in ("", order.customer)
-            and self.state in ("", order.state)
-            and (not self.items or any(line.item in self.items for line in order.lines))
+            self.reference in ("", reference)
+            and (self.text in ("", reference) or folded(self.text) in folded(order.customer))
+            and super().admits(order)
         )
 
 
@@ -38,6 +60,13 @@ class SelectOrders(Record, frozen=True):
     chain: str = ""
     newest_first: bool = False
     forwarded: bool = False
+
+
+class SearchOrders(SelectOrders, frozen=True):
+    """Like `SelectOrders`, with the further conditions of an `OrderSearch`."""
+
+    min_version: ClassVar[int] = 14
+    wanted: OrderSearch
 
 
 class SelectedOrders(Record, frozen=True):

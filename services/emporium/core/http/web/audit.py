@@ -142,7 +142,7 @@ def export(limits: Limits, *, routine: int | None = None, **extent: object) -> N
 
 def export_orders(limits: Limits, numbers: list[int], *, of_customer: bool = False) -> None:
     """Record that the current response lists the orders with these `numbers`. A list of one
-    customer's orders (`of_customer`) counts as a routine read (see `export`)."""
+    customer's or one reference's orders (`of_customer`) counts as a routine read (see `export`)."""
     span = {"first": min(numbers), "last": max(numbers)} if numbers else {}
     export(limits, routine=len(numbers) if of_customer else None, orders=len(numbers), **span)
 

@@ -4,10 +4,10 @@ The normalized text is kept in blocks with one line per item, so that `str` meth
 A block that lacks one of the words is skipped without being split.
 """
 
-import re
-import unicodedata
 from collections.abc import Iterator
 from typing import Final
+
+from emporium.core.contracts.rules.folding import folded
 
 BLOCK_ITEMS: Final = 256
 PENDING_EDITS: Final = 32
@@ -15,16 +15,6 @@ PENDING_EDITS: Final = 32
 MAX_WORK: Final = 30_000_000
 """The bytes that one query may scan: several passes over 100,000 typical items."""
 _LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
-# The accents that a search ignores. Other combining marks distinguish letters, as in Cyrillic,
-# kana, Thai and Indic scripts.
-_ACCENTS: Final = re.compile(
-    r"[\u0300-\u036f\u0591-\u05c7\u064b-\u0652](?:"  # starting with the mark is faster
-    r"(?<=[a-z\u00e0-\u02af\u03b1-\u03c9].)[\u0300-\u036f]*"  # on Latin and Greek letters
-    r"|(?<=\u0435\u0308)"  # the dots of Cyrillic "yo", which Russian text usually omits
-    r"|(?<=[\u05d0-\u05ea\u0621-\u064a].)[\u0591-\u05c7\u064b-\u0652]*)"  # Hebrew, Arabic vowels
-)
-_PLAIN: Final = dict(zip("øłđðħ\u0131æœþ", [*"olddhi", "ae", "oe", "th"], strict=True))
-"""ASCII replacements for the letters that Unicode does not decompose."""
 
 
 class SearchIndex:
@@ -105,11 +95,5 @@ def _normalized(text: str) -> str:
     """The text case-folded and without accents, as a string with one character per UTF-8 byte.
     Python stores all characters of a string at the width of the widest, so a single emoji would
     otherwise quadruple the memory of its block."""
-    text = text.casefold().replace("\n", " ")
-    if text.isascii():
-        return text
-    text = _ACCENTS.sub("", unicodedata.normalize("NFD", text))
-    for letter, plain in _PLAIN.items():
-        if letter in text:
-            text = text.replace(letter, plain)
-    return unicodedata.normalize("NFC", text).encode("utf-8", "surrogatepass").decode("latin-1")
+    text = folded(text).replace("\n", " ")
+    return text if text.isascii() else text.encode("utf-8", "surrogatepass").decode("latin-1")

@@ -20,7 +20,9 @@ from emporium.roles.frontend.api.routes import clock, resume_sales
 def paths() -> Document:
     """The OpenAPI operations, by path."""
     pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT), declared(fields.CUSTOMER)]
-    pages += [ref("parameters", each) for each in ("OrderedItem", "State")]
+    pages += [
+        ref("parameters", each) for each in ("OrderedItem", "State", "Reference", "OrderSearch")
+    ]
     ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409)
     audit = answers({200: body("The audit result", "Audit")}, 401)
     listed = {"type": "array", "items": ref("schemas", "Scenario")}
@@ -43,7 +45,7 @@ def paths() -> Document:
             "get": operation(
                 *("showLedger", "List orders, newest first", ledger),
                 parameters=pages,
-                description="Requires a token if orders are private, or with `customer`.",
+                description="Requires a token if orders are private, or with a filter.",
                 security=[{}, *READER],
             )
         },

@@ -49,12 +49,14 @@ def paths() -> Document:
         "exportOrders",
         "List orders as CSV (read token)",
         answers({200: rows | with_headers("Link")}, 401, 409, 410),
-        *("After", "Customer", "OrderedItem", "State"),
+        *("After", "Customer", "OrderedItem", "State", "Reference", "OrderSearch"),
         description="Streams all orders as of one instant. With `limit`, it returns one page and a"
         " `Link` to the next, and only the first page has a header row.",
         security=READER,
     )
-    export["parameters"] += [declared(order_reports.LIMIT), declared(order_reports.AT)]
+    export["parameters"] += map(
+        declared, (order_reports.LIMIT, order_reports.AT, order_reports.TITLES)
+    )
     history = operation(
         "showOrderHistory",
         "Get the times at which an order changed its state (read token)",

@@ -1,7 +1,7 @@
 """The filters and pages of `/v1/orders`, `/v1/ledger` and `/v1/orders.csv`.
 
-From feature level 7 on, the order group's leader filters by item and state. Below that level, and
-for `read=local`, the frontend fetches one page and filters it itself.
+From feature level 7 on, the order group's leader applies the filters. Below that level, and for
+`read=local`, the frontend fetches one page and filters it itself.
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,6 +11,8 @@ from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
 from emporium.core.contracts.messages.order_selection import (
     OrderFilter,
+    OrderSearch,
+    SearchOrders,
     SelectedOrders,
     SelectOrders,
 )
@@ -31,7 +33,17 @@ ITEM: Final = Parameter[str](
     "item", "query", ItemIds, "Return orders with a line of any of these comma-separated items"
 )
 STATE: Final = Parameter[str]("state", "query", OrderStatus, "Return orders in this state")
-FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name)
+REFERENCE: Final = Parameter[str](
+    "reference", "query", fields.Customer, "Return the orders with exactly this reference"
+)
+SEARCH: Final = Parameter[str](
+    "q",
+    "query",
+    fields.Customer,
+    "Return orders whose reference is this text, or whose customer contains it, ignoring case and"
+    " accents. It reads every order, so prefer `reference` or `customer`",
+)
+FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name, REFERENCE.name, SEARCH.name)
 
 
 class Listed(NamedTuple):
@@ -55,21 +67,24 @@ class OrderLister:
     def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
         """Parse the filters in `query`. Raises BadRequest."""
         items = tuple(filter(None, ITEM.read(query).split(",")))
-        self._wanted = OrderFilter(fields.CUSTOMER.read(query), items, STATE.read(query))
-        self._orders, self._scans = orders, bool(items or self._wanted.state)
+        filters = fields.CUSTOMER.read(query), items, STATE.read(query)
+        search = REFERENCE.read(query), SEARCH.read(query)
+        self._wanted = OrderSearch(*filters, *search) if any(search) else OrderFilter(*filters)
+        self._query: type[SelectOrders] = SearchOrders if any(search) else SelectOrders
+        self._orders, self._scans = orders, bool(items or self._wanted.state or any(search))
 
     async def oldest(self, after: int, limit: int, level: str) -> Listed:
         """Read up to `limit` matching orders with numbers above `after`, oldest first. `level` is
         the read consistency level."""
         if self._scans and level != LOCAL and self._has(SelectOrders):
-            return await self._select(SelectOrders(self._wanted, after, limit))
+            return await self._select(self._query(self._wanted, after, limit))
         return self._filtered(await self._orders.page(after, limit, level, self._wanted.customer))
 
     async def newest(self, before: int, limit: int) -> Listed:
         """Read up to `limit` matching orders with numbers below `before` (0 for no bound), newest
         first."""
         if self._scans and self._has(SelectOrders):
-            return await self._select(SelectOrders(self._wanted, before, limit, newest_first=True))
+            return await self._select(self._query(self._wanted, before, limit, newest_first=True))
         found, rest = await self._orders.newest(before, limit, self._wanted.customer)
         return Listed(self._matching(found), rest)
 
@@ -77,7 +92,7 @@ class OrderLister:
         """Like `oldest`, but shows the orders as they were at the ledger position `at`. Raises
         CursorGone."""
         if self._has(SelectOrders):
-            return await self._select(SelectOrders(self._wanted, after, limit, *at))
+            return await self._select(self._query(self._wanted, after, limit, *at))
         if not (at.position or self._has(ListOrdersAt)):
             return await self.oldest(after, limit, LINEARIZABLE)
         page = await self._ask(ListOrdersAt(after, limit, self._wanted.customer, *at), OrdersAt)

@@ -3,15 +3,16 @@
 Class names and docstrings are published in the OpenAPI document.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 from flask import Blueprint
 from msgspec import Struct
 
 from emporium.contracts.csv_table import csv_lines
 from emporium.core.contracts.messages.events import OrderStatus
+from emporium.core.contracts.messages.reports import ItemFigures
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.spreadsheet import as_text
 from emporium.core.http.web import access, audit, web
@@ -22,7 +23,9 @@ from emporium.core.ops import errors
 from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.bodies.representations import order_of, timestamp
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
+from emporium.roles.frontend.api.routes.item_export import pages
 from emporium.roles.frontend.api.routes.order_lists import FILTERS, Listed, OrderLister
+from emporium.roles.frontend.api.routes.sales import read_figures
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.events import cursors
 from emporium.roles.frontend.routing.order_reader import OrderReader
@@ -40,6 +43,13 @@ AT: Final = Parameter[str](
     "query",
     Annotated[str, string(cursors.PATTERN, "must be the `at` value of a `Link` header")],
     "The ledger position to show, from the `Link` header; by default the newest",
+)
+TITLES: Final = Parameter[str](
+    "titles",
+    "query",
+    Literal["true", "false"],
+    "Add the column `title`, with each item's current title",
+    "false",
 )
 LIMIT: Final = replace(
     fields.ORDER_LIMIT, description="Return one page of at most this many orders", default=None
@@ -66,17 +76,19 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     orders = OrderReader(dependencies.cluster, reader)
 
     async def read_page(
-        lister: OrderLister, at: str, after: int, limit: int
+        lister: OrderLister, at: str, after: int, limit: int, *, titled: bool
     ) -> tuple[Listed, bytes]:
         """A page and its CSV rows. Revoking the token ends a download that is in progress."""
         position = cursors.Cursor.parse(at)
         with access.required_throughout(limits, access.READ):
             async with single_permit():
                 page = await lister.as_of(position, after, limit or fields.MOST_ORDERS)
+                listed = [order_of(order) for order in page.orders]
+                titles = await _titles(dependencies, listed) if titled else {}
         rows = [
             row
-            for order, times in zip(page.orders, _times(page), strict=True)
-            for row in _rows(order_of(order), times, dependencies.price_decimals)
+            for order, times in zip(listed, _times(page), strict=True)
+            for row in _rows(order, times, titles, dependencies.price_decimals)
         ]
         audit.export_orders(limits, [order.number for order in page.orders])
         return page, csv_lines(rows).encode()
@@ -85,19 +97,20 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @async_route
     async def export_orders() -> Reply:
         access.require(limits, access.READ)
-        query = web.parameters("after", *FILTERS, AT.name, LIMIT.name)
+        query = web.parameters("after", *FILTERS, AT.name, LIMIT.name, TITLES.name)
         after, limit = fields.AFTER_ORDER.read(query), LIMIT.read(query)
-        lister = OrderLister(orders, query)
-        page, rows = await read_page(lister, AT.read(query), after, limit)
+        lister, titled = OrderLister(orders, query), TITLES.read(query) == "true"
+        page, rows = await read_page(lister, AT.read(query), after, limit, titled=titled)
 
         async def more() -> bytes | None:
             nonlocal page
             if page.next is None:
                 return None
-            page, further = await read_page(lister, page.at, page.next, limit)
+            page, further = await read_page(lister, page.at, page.next, limit, titled=titled)
             return further
 
-        body = rows if after else csv_lines([COLUMNS]).encode() + rows
+        header = (*COLUMNS, "title") if titled else COLUMNS
+        body = rows if after else csv_lines([header]).encode() + rows
         reply = Reply(200, [("Content-Type", CSV_TYPE), *NO_STORE.items()], body)
         if page.next and limit:
             rest = {**query, "after": str(page.next), AT.name: page.at}
@@ -127,8 +140,22 @@ def _times(page: Listed) -> list[list[str]]:
     return cells or [["unknown", "unknown"]] * len(page.orders)
 
 
-def _rows(order: responses.Order, times: list[str], decimals: int) -> Iterator[tuple[object, ...]]:
-    """A CSV row for each line of the order."""
+async def _titles(
+    dependencies: FrontendDependencies, orders: Sequence[responses.Order]
+) -> dict[str, str]:
+    """The cell with the title of each ordered item."""
+    titles = {}
+    for names in pages(sorted({line.item for order in orders for line in order.lines})):
+        found, _ = await read_figures(dependencies, names, {})
+        for name, each in found.items():
+            titles[name] = as_text((each.view if isinstance(each, ItemFigures) else each).title)
+    return titles
+
+
+def _rows(
+    order: responses.Order, times: list[str], titles: dict[str, str], decimals: int
+) -> Iterator[tuple[object, ...]]:
+    """A CSV row for each line of the order. It ends with the item's title if there are `titles`."""
     head = (
         order.number,
         order.committed_at,
@@ -142,4 +169,5 @@ def _rows(order: responses.Order, times: list[str], decimals: int) -> Iterator[t
         amounts = [
             format_price(each, decimals) for each in (line.price, line.price * line.quantity)
         ]
-        yield (*head, as_text(line.item), line.quantity, *amounts, *tail)
+        row = (*head, as_text(line.item), line.quantity, *amounts, *tail)
+        yield (*row, titles[line.item]) if titles else row

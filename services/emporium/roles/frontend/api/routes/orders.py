@@ -59,7 +59,7 @@ from emporium.roles.frontend.api.routes.order_access import (
     require_order_key,
     require_reader,
 )
-from emporium.roles.frontend.api.routes.order_lists import FILTERS, OrderLister
+from emporium.roles.frontend.api.routes.order_lists import FILTERS, REFERENCE, OrderLister
 from emporium.roles.frontend.api.routes.purchasing import purchase_queue, submit
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing import feature_level
@@ -195,7 +195,7 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
             page = await lister.oldest(after, limit, level)
         viewer = Viewer.current(limits)
         listed = [viewer.view(sale) for sale in page.orders]
-        of_customer = bool(query.get(fields.CUSTOMER.name))
+        of_customer = fields.CUSTOMER.name in query or REFERENCE.name in query
         audit.export_orders(limits, [order.number for order in listed], of_customer=of_customer)
         return json_reply(responses.OrderPage(listed, page.watermark, page.next), 200, NO_STORE)
 

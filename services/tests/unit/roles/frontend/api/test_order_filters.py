@@ -1,4 +1,4 @@
-"""Orders by item and state, and the times in the orders file."""
+"""Orders by item, state, customer and reference, and the times in the orders file."""
 
 import csv
 import random
@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 import pytest
 
 from emporium.core.contracts.messages.shop_requests import ORDER_STATES
-from emporium.core.ledger import item_creations, order_scan
+from emporium.core.ledger import order_index, order_scan
 from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.restarts import restarted
@@ -25,7 +25,8 @@ def short_scans(monkeypatch):
     """A request reads at most 8 rows, and fewer if they are large."""
     monkeypatch.setattr(order_scan, "STEP_ROWS", 4)
     monkeypatch.setattr(order_scan, "PAGE_BYTES", 700)
-    monkeypatch.setattr(item_creations, "SEARCH_ROWS", 8)
+    monkeypatch.setattr(order_index, "PAGE_ROWS", 8)
+    monkeypatch.setattr(order_index, "MAX_EXAMINED", 6)
     monkeypatch.setattr(state_reads, "_SCAN_STEPS", 2)
 
 
@@ -89,7 +90,7 @@ def test_filtered_order_lists_and_the_csv_export_contain_exactly_the_matching_or
 @pytest.mark.usefixtures("short_scans")
 def test_a_filtered_scan_is_split_into_pages_and_the_csv_export_ignores_concurrent_writes():
     store = busy_store()
-    assert len(list(pages(store, "orders", "after", item="x"))) >= 3
+    assert len(list(pages(store, "orders", "after", q="x"))) >= 3
     numbers = iter(range(24, 0, -1))
 
     def change():
@@ -103,39 +104,114 @@ def numbers_in(store, route, cursor, **query):
     return [order["number"] for page in pages(store, route, cursor, **query) for order in page]
 
 
+def place(store, item="a", **fields):
+    """Order one unit through the frontend, and return the order."""
+    headers = OPERATOR | {"Idempotency-Key": key() * 4}
+    body = {"item": item, "quantity": 1, **fields}
+    response = store.client.post("/v1/orders", json=body, headers=headers)
+    assert response.status_code == 201, response.json
+    return response.json
+
+
 @pytest.mark.usefixtures("short_scans")
 @pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
-def test_an_item_filter_avoids_scanning_most_orders_that_predate_the_item(
+def test_a_search_by_reference_item_or_state_reads_only_its_own_orders(
     route, cursor, step, monkeypatch
 ):
     """This holds even after a snapshot has been loaded. The hall has no orders of its own."""
-    store, read = WiredFrontend(), set()
+    store, decoded = WiredFrontend(level=8), []
     shop, rows = store.shop, store.shop.order_state.rows
     shop.operate(edit("a", stock=99))
-    shop.race(*[cart(("a", 1)) for _ in range(60)])
     create(shop, hall=(99, {}), ticket=(99, {"uses": HALL}))
-    shop.race(*[cart(("ticket", 1)) for _ in range(20)])
+    shop.race(*[cart(("a", 1)) for _ in range(30)])
+    place(store, "ticket", reference="r-1")
+    place(store, "ticket", reference="r-2", hold_seconds=900)
+    shop.race(*[cart(("a", 1)) for _ in range(30)])
+    shop.ask(cancel(50))
     shop.states()
     rows.table = restarted(shop.order_state).rows.table
     shop.order_state.resume(shop.order_state.head())
+    searches = [
+        ({"reference": "r-1"}, [31]),
+        ({"reference": "r"}, []),
+        ({"item": "ticket"}, [31, 32]),
+        ({"item": "hall"}, []),
+        ({"state": "held"}, [32]),
+        ({"state": "cancelled"}, [50]),
+        ({"item": "a", "state": "cancelled"}, [50]),
+    ]
+    for query, expected in searches:
+        assert numbers_in(store, route, cursor, **query) == expected[::step]
 
-    def after(number, *limits, original=rows.after):
-        texts = original(number, *limits)
-        read.update(range(number + 1, number + len(texts) + 1))
-        return texts
+    def examine(record, original=order_scan.order_change_of):
+        decoded.append(original(record).number)
+        return original(record)
 
-    monkeypatch.setattr(rows, "after", after)
-    assert numbers_in(store, route, cursor, item="ticket") == [*range(61, 81)][::step]
-    assert not read & set(range(15, 55))
-    read.clear()
-    assert numbers_in(store, route, cursor, item="hall") == []
-    assert min(read) >= 60
+    monkeypatch.setattr(order_scan, "order_change_of", examine)
+    for query, expected in searches:
+        decoded.clear()
+        assert numbers_in(store, route, cursor, **query) == expected[::step]
+        assert set(decoded) == set(expected)
+
+
+@pytest.mark.usefixtures("short_scans")
+@pytest.mark.parametrize("colliding", [False, True])
+def test_orders_are_found_by_a_whole_reference_or_a_part_of_the_customer(colliding, monkeypatch):
+    """A replacement inherits its reference, and references may share a hash."""
+    if colliding:
+        monkeypatch.setattr(order_index, "_place_of", lambda _: (0, 0))
+    store, odd = WiredFrontend(level=8), 'a"b\\ &é'
+    store.shop.operate(edit("a", stock=99))
+    first = place(store, customer="Zoë Strauß", reference="pay-7")
+    place(store, customer="c-pay-71", reference="pay-71")
+    place(store, customer=odd, reference=odd)
+    place(store)
+    place(store, replaces=1, replaces_request_id=first["request_id"], customer="ΟΔΟΣ")
+    for query, expected in [
+        ({"reference": "pay-7"}, [1, 5]),
+        ({"reference": "PAY-7"}, []),
+        ({"reference": odd}, [3]),
+        ({"reference": "pay-7", "state": "confirmed"}, [5]),
+        ({"reference": "pay-7", "customer": "Zoë Strauß"}, [1]),
+        ({"reference": "pay-7", "item": "b"}, []),
+        ({"q": "pay-7"}, [1, 2, 5]),
+        ({"q": "ZOE STRAUSS"}, [1]),
+        ({"q": "δος"}, [5]),
+        ({"q": '"B\\'}, [3]),
+        ({"q": "pay", "item": "a"}, [2]),
+    ]:
+        for route, cursor, step in DIRECTIONS:
+            assert numbers_in(store, route, cursor, limit=1, **query) == expected[::step], query
+        assert numbers_in(store, "orders", "after", read="local", **query) == expected
+        assert [int(row["order"]) for row in download(store, urlencode(query))] == expected
+
+
+@pytest.mark.usefixtures("short_scans")
+@pytest.mark.parametrize("state", ["held", "confirmed"])
+def test_a_download_keeps_its_instant_while_other_searches_extend_the_index(state):
+    store = busy_store()
+    store.shop.race(*[cart(("a", 1), hold_seconds=900) for _ in range(4)])
+    expected = download(store, f"state={state}")
+
+    def change():
+        store.shop.race(*map(cancel, range(1, 29)))
+        assert numbers_in(store, "orders", "after", state=state) == []
+
+    assert download(store, f"state={state}&limit=1", change) == expected
+
+
+def test_the_csv_export_can_have_the_titles_as_text():
+    store = WiredFrontend()
+    store.shop.operate(edit("a", title='=1+1, "x"'))
+    store.shop.ask(cart(("a", 1), ("b", 1)))
+    other = store.client.get("/v1/items/b", headers=OPERATOR).json["title"]
+    assert [row["title"] for row in download(store, "titles=true")] == ['\'=1+1, "x"', other]
+    assert "title" not in download(store)[0]
 
 
 @pytest.mark.usefixtures("short_scans")
 def test_an_item_filter_misses_no_order_while_items_are_being_created():
-    """Some queries name items that do not exist yet, and some abandon their search. An edit must
-    not count as a creation."""
+    """Some queries name items that do not exist yet, and some abandon their search."""
     store, draw = WiredFrontend(), random.Random(2)
     names, ordered = ["a", "created", "c", "d", "e", "f"], []
     store.shop.operate(edit("a", stock=99))
@@ -157,10 +233,11 @@ def test_an_item_filter_misses_no_order_while_items_are_being_created():
 def test_an_invalid_order_filter_returns_400_and_filtering_without_a_token_returns_401(route):
     """An empty value must not select everything."""
     client = WiredFrontend().client
-    for query in ("state=paid", "state=", "item=", "item=a,"):
+    for query in ("state=paid", "state=", "item=", "item=a,", "reference=", "q=", "q=%0A"):
         problem = client.get(f"/v1/{route}?{query}", headers=OPERATOR).json
         assert (problem["status"], problem["field"]) == (400, query.partition("=")[0])
-    assert client.get(f"/v1/{route}?item=a").status_code == 401
+    for name in ("item", "reference", "q"):
+        assert client.get(f"/v1/{route}?{name}=a").status_code == 401
     assert client.get(f"/v1/{route}?item=a", headers=OPERATOR).status_code == 200
 
 

@@ -1,0 +1,128 @@
+"""Lists order numbers by reference, item and state, so that a search reads only its own orders.
+
+The index is not replicated state, and purchases do not maintain it. Searches extend it, so the
+first search after a replica's start reads every ledger row. An order takes 1 byte for its states,
+4 for each ordered item, and 8 for a reference.
+"""
+
+from array import array
+from bisect import bisect_left, bisect_right, insort
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from heapq import merge
+from itertools import groupby
+from typing import Final
+
+from emporium.core.contracts.messages.events import (
+    CANCELLED,
+    CONFIRMED,
+    EXPIRED,
+    HELD,
+    OrderChange,
+    _ExpiredBatch,
+)
+from emporium.core.contracts.messages.order_selection import OrderFilter, OrderSearch
+from emporium.core.contracts.rules.extended import order_attributes
+from emporium.core.contracts.rules.used_items import ordered_lines
+from emporium.core.ledger.order_book import PAGE_BYTES
+from emporium.core.ledger.records import change_of
+from emporium.core.ledger.row_pages import records_of
+from emporium.core.ledger.sales import Ledger
+
+PAGE_ROWS: Final = 1_024
+MAX_EXAMINED: Final = 16_384
+"""The most order numbers that one call of `candidates` examines."""
+_BITS: Final = {HELD: 1, CONFIRMED: 2, CANCELLED: 4, EXPIRED: 8}
+"""An order has the bit of every state that it has entered. A later state has a higher bit."""
+_BUCKETS: Final = 4_096
+_NUMBERS: Final = 2**32
+
+
+def is_indexed(wanted: OrderFilter) -> bool:
+    """Whether the index can narrow a search with these filters."""
+    return bool(wanted.items or wanted.state or _reference_of(wanted))
+
+
+class OrderIndex:
+    """Indexes the orders in the first rows of one ledger."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        self.ledger, self._rows = ledger, 0
+        self._states = bytearray(1)  # by order number
+        self._items = defaultdict[str, array[int]](partial(array, "I"))
+        # A dict with an entry for each reference would take 20 times the memory. Each bucket has
+        # sorted entries instead: 32 bits of a reference's hash, followed by an order number.
+        self._references = defaultdict[int, array[int]](partial(array, "Q"))
+
+    def extend(self, position: int) -> bool:
+        """Add the next rows up to row `position`, with bounded work. Returns whether the index has
+        that row."""
+        texts = self.ledger.rows.after(self._rows, position, PAGE_ROWS, 2 * PAGE_BYTES)
+        for record in records_of(texts):
+            change = change_of(record)
+            if isinstance(change, OrderChange):
+                if not change.previous:
+                    self._add(change)
+                self._states[change.number] |= _BITS[change.state]
+            elif isinstance(change, _ExpiredBatch):
+                for number in change.orders:
+                    self._states[number] |= _BITS[EXPIRED]
+            self._rows = record.number
+        return self._rows >= position
+
+    def candidates(
+        self, wanted: OrderFilter, position: int, among: range, count: int
+    ) -> tuple[list[int], int]:
+        """Up to `count` of the order numbers `among` that may have matched at row `position`, which
+        the index must have. Also returns the number at which the search continues."""
+        allowed, found = self._allowed(wanted.state, position), list[int]()
+        for examined, number in enumerate(self._numbers(wanted, among)):
+            if len(found) == count or examined == MAX_EXAMINED:
+                return found, number
+            if self._states[number] in allowed:
+                found.append(number)
+        return found, among.stop
+
+    def _add(self, placed: OrderChange) -> None:
+        self._states.append(0)
+        for line in ordered_lines(placed):
+            self._items[line.item].append(placed.number)
+        if reference := order_attributes(placed).reference:
+            bucket, base = _place_of(reference)
+            insort(self._references[bucket], base + placed.number)
+
+    def _allowed(self, state: str, position: int) -> set[int]:
+        """The values in `_states` of the orders that may have had `state` at row `position`."""
+        values = range(2 * _BITS[EXPIRED])
+        if not state:
+            return set(values)
+        if position < self._rows:  # the order may have left the state since
+            return {each for each in values if each & _BITS[state]}
+        return set(range(_BITS[state], 2 * _BITS[state]))
+
+    def _numbers(self, wanted: OrderFilter, among: range) -> Iterable[int]:
+        if reference := _reference_of(wanted):
+            bucket, base = _place_of(reference)
+            return _listed(self._references.get(bucket, ()), among, base)
+        if not wanted.items:
+            return among
+        lists = [_listed(self._items.get(item, ()), among) for item in wanted.items]
+        return (number for number, _ in groupby(merge(*lists, reverse=among.step < 0)))
+
+
+def _reference_of(wanted: OrderFilter) -> str:
+    return wanted.reference if isinstance(wanted, OrderSearch) else ""
+
+
+def _place_of(reference: str) -> tuple[int, int]:
+    """A reference's bucket, and the value to which its entries add their order number."""
+    rest, bucket = divmod(hash(reference), _BUCKETS)
+    return bucket, rest % _NUMBERS * _NUMBERS
+
+
+def _listed(entries: Sequence[int], among: range, base: int = 0) -> Iterator[int]:
+    """The numbers `among`, in their order, for which the sorted `entries` have `base + number`."""
+    low, high = sorted((among[0], among[-1]))
+    places = range(bisect_left(entries, base + low), bisect_right(entries, base + high))
+    return (entries[place] - base for place in places[:: among.step])
