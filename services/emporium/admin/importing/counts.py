@@ -13,6 +13,7 @@ from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.drafts import CellError, ItemFile
 from emporium.editions.item_files.values.quantities import repeated_lines
+from emporium.editions.item_files.values.typography import comparable
 from emporium.local.errors import LocalError
 
 NO_ID_COLUMN: Final = "if a column has the store's ids, pass --column id=NAME"
@@ -28,22 +29,23 @@ def reviewed(
     stored: Mapping[str, ReadItem],
     warnings: dict[str, list[int]],
     *,
+    doubts: Mapping[str, str],
     set_stock: bool,
     skip_invalid: bool,
 ) -> tuple[ItemFile, list[str]]:
     """Remove the rows and values that must not be imported, and report them in `file.invalid` and
-    `warnings`. Returns the filtered file, and the item id of each remaining row. Raises
-    LocalError."""
+    `warnings`. `doubts` is the result of `adopt_stored_ids`. Returns the filtered file, and the
+    item id of each remaining row. Raises LocalError."""
     split = repeated_lines(file)
-    unknown = UnknownIds([*ids, *file.inactive], stored)
+    unknown = UnknownIds([*ids, *file.inactive], stored, doubts)
     no_price = "a new item needs a selling price" if "id" in file.columns else NO_ID_COLUMN
-    items, sources, causes = {}, [], {}
+    items, sources, causes = {}, [], _unclear_closures(file, ids, stored, doubts)
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
             title = item.title if "title" in given else ""
             record = parse_record(file.exported[line].record or "") if file.exported else None
-            meant = unknown.converted.original(name, title)
+            meant = unknown.original(name, title)
             if set_stock and "id" not in file.columns:
                 meant = meant or unknown.namesake(item.title)
             if record and (former := record.owner(unknown.by_hash)):
@@ -66,11 +68,24 @@ def reviewed(
     return replace(file, items=tuple(items.values()), sources=sources), [*items]
 
 
+def _unclear_closures(
+    file: ItemFile, ids: Sequence[str], stored: Mapping[str, ReadItem], doubts: Mapping[str, str]
+) -> dict[int, str]:
+    """The errors of the inactive rows that match no item, but may mean an item that is on sale."""
+    matched = {line for name, line in file.inactive.items() if name in stored}
+    on_sale = {name for name in doubts.values() if stored[name].on_sale}.difference(ids)
+    return {
+        line: _duplicates(name, doubts[name])
+        for name, line in file.inactive.items()
+        if doubts.get(name) in on_sale and line not in matched
+    }
+
+
 def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:
     """Record rows as invalid. `causes` maps their line numbers to error messages. Raises LocalError
     unless `skip_invalid` is set and valid rows remain."""
     file.invalid |= {at: CellError(FileCell("", at, ""), cause) for at, cause in causes.items()}
-    valid = len(file.items) - len(causes)
+    valid = sum(each.line not in causes for each in file.sources)
     if causes and not (skip_invalid and valid):
         others = f", or pass --skip-invalid to import the other {valid:,}" if valid else ""
         raise LocalError(
@@ -82,26 +97,32 @@ def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> 
 class UnknownIds:
     """Finds the item that a row with an unknown id may mean."""
 
-    def __init__(self, ids: Sequence[str], stored: Mapping[str, ReadItem]) -> None:
+    def __init__(
+        self, ids: Sequence[str], stored: Mapping[str, ReadItem], doubts: Mapping[str, str]
+    ) -> None:
         has_unknown = any(name not in stored for name in ids)
         unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
-        self.converted = ConvertedIds(unlisted)
+        self._converted, self._doubts = ConvertedIds(unlisted), doubts
         self._unlisted = unlisted
-        self._by_title = {each.title.casefold(): each.item for each in unlisted}
+        self._by_title = {comparable(each.title): each.item for each in unlisted}
 
     @cached_property
     def by_hash(self) -> dict[str, str]:
         """The ids that the file does not list, for `RowRecord.owner`. Only exports need them."""
         return by_hash(each.item for each in self._unlisted)
 
+    def original(self, name: str, title: str) -> str:
+        """The stored id that `name` may have been converted or retyped from, or an empty string."""
+        return self._converted.original(name, title) or self._doubts.get(name, "")
+
     def namesake(self, title: str) -> str:
         """The id of an item with this title that the file does not list, or an empty string."""
-        return self._by_title.get(title.casefold(), "")
+        return self._by_title.get(comparable(title), "")
 
     def cause(self, name: str, title: str, advice: str) -> str:
         """Build the error message for a row with the unknown id `name`. The message suggests a
         stored item that the row may mean, or gives `advice` if there is no such item."""
-        if meant := self.converted.original(name, "") or self.namesake(title):
+        if meant := self.original(name, "") or self.namesake(title):
             return _duplicates(name, meant)
         return f"the store has no item {name}; {advice}"
 

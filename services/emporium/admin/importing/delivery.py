@@ -17,6 +17,7 @@ from math import inf
 from pathlib import Path
 
 from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
+from emporium.admin.importing.retyped_names import adopt_stored_ids
 from emporium.admin.importing.store_items import StoreItems, has_capacity, judged
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.admin.items.responses import require_field
@@ -39,8 +40,6 @@ class Delivery:
     ) -> None:
         self._client, self._file, self._skip_invalid = client, file, skip_invalid
         self._units: Counter[str] = Counter()
-        for each in file.items:
-            self._units[each.item] += each.stock
         self.name, self._is_named = name or Path(file.name).stem, bool(name)
         self.written: list[ItemWrite] = []
         self.repeated: list[str] = []  # the items that an earlier run has added
@@ -56,7 +55,10 @@ class Delivery:
         stored = items.all()
         if not any("stock" in source.given for source in file.sources):
             raise LocalError(f"{file.name} has no quantities", "pass --column stock=NAME")
-        unknown, causes, writes = UnknownIds([*self._units], stored), {}, {}
+        doubts, self._units = adopt_stored_ids(file, stored, may_repeat=True), Counter()
+        for each in file.items:
+            self._units[each.item] += each.stock
+        unknown, causes, writes = UnknownIds([*self._units], stored, doubts), {}, {}
         plan = ImportPlan(not_in_file=len(stored.keys() - self._units))
         for item, source in zip(file.items, file.sources, strict=True):
             name, line = item.item, source.line

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from emporium.admin.importing.counts import reject, reviewed
 from emporium.admin.importing.edited_cells import Edits
+from emporium.admin.importing.retyped_names import adopt_stored_ids
 from emporium.admin.importing.store_items import (
     Supply,
     Version,
@@ -43,6 +44,7 @@ from emporium.core.contracts.rules.text import in_a_line
 from emporium.editions.item_files import invalid_rows
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
 from emporium.editions.item_files.reader import NO_STOCK
+from emporium.editions.item_files.values.typography import comparable
 from emporium.local.errors import LocalError
 
 _STAYS_CLOSED: Final = (
@@ -82,12 +84,19 @@ def plan_import(
             f"{file.name} has no stock for --set-stock",
             "pass --column stock=NAME, or omit --set-stock",
         )
+    doubts = adopt_stored_ids(file, stored)
     plan, ids = ImportPlan(), _stable_ids(file, stored)
     file, ids = reviewed(
-        file, ids, stored, plan.warnings, set_stock=set_stock, skip_invalid=skip_invalid
+        file,
+        ids,
+        stored,
+        plan.warnings,
+        doubts=doubts,
+        set_stock=set_stock,
+        skip_invalid=skip_invalid,
     )
     unlisted = stored.keys() - ids
-    unlisted_titles = {stored[each].title.casefold() for each in unlisted}
+    unlisted_titles = {comparable(stored[each].title) for each in unlisted}
     plan.not_in_file = len(unlisted - file.inactive.keys())
     if (count := len(ids) + len(unlisted)) > MAX_ITEMS:
         raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
@@ -123,7 +132,7 @@ def plan_import(
             plan.writes.append(ItemWrite(item_id, values, before))
         counted = before if set_stock and not is_recorded else None
         held = counted.held if counted and "stock" in source.given and not is_sized else 0
-        is_namesake = not before and item.title.casefold() in unlisted_titles
+        is_namesake = not before and comparable(item.title) in unlisted_titles
         is_undecided = "status" in file.columns and "on_sale" not in source.given
         warnings = {
             _HAS_CAPACITY: before and is_dropped and "capacity" not in source.given,

@@ -44,6 +44,7 @@ class ItemFile:
     sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
     # The line number of each row that is not for sale, by item id.
     inactive: dict[str, int] = field(default_factory=dict)
+    names: dict[str, str] = field(default_factory=dict)  # the text that each derived id comes from
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     chosen: tuple[str, ...] = ()  # the fields whose column the user chose

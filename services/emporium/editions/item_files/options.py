@@ -29,5 +29,6 @@ class ReadOptions:
     round_prices: bool = False  # round prices to `price_decimals` instead of rejecting them
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock
     time_zone: str = ""  # an IANA name or an offset, for times that have no offset
-    # Reads the store's items. It is called only if a column's meaning may depend on them.
+    # Reads the store's items. It is called only if the meaning of a column or a name may depend on
+    # them.
     stored_items: Callable[[], Collection[InitialItem]] = tuple

@@ -51,13 +51,14 @@ from emporium.editions.item_files.formats.sheet import (
 )
 from emporium.editions.item_files.options import MAX_ITEMS, ReadOptions
 from emporium.editions.item_files.values import amounts, currency, prices, sale_rules, times
-from emporium.editions.item_files.values.ids import ids_of
+from emporium.editions.item_files.values.ids import has_hash, ids_of
 from emporium.editions.item_files.values.quantities import (
     DuplicateError,
     Stocks,
     capacity_of,
     repeated_lines,
 )
+from emporium.editions.item_files.values.typography import comparable
 
 MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = (
@@ -218,11 +219,12 @@ def _validated(
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
     stocks, is_delivery = Stocks(drafts, options, mark, report), options.stock_use == "add"
     first_lines: dict[str, int] = {}
+    retyped = {} if is_delivery else _retyped(drafts, options, report)
     titles: dict[int, str] = {}
     for draft in drafts:
         line = draft.item.line
         try:
-            _check_id(draft.item, {} if is_delivery else first_lines)
+            _check_id(draft.item, {} if is_delivery else first_lines, retyped)
             quantity = stocks.of(draft)
             attributes = _attributes(draft, mark, options, has_stock=quantity is not None)
             # An item with a capacity starts with that much stock. An import keeps the row's stock
@@ -267,10 +269,10 @@ def _check_room_ids(
 ) -> None:
     """Drop and report the tickets that name their room by its title."""
     known = {each.item: each for each in (*items.values(), *options.stored_items())}
-    rooms = {known[name].title.casefold(): name for name in sorted(Rooms(known.values()).usable)}
+    rooms = {comparable(known[name].title): name for name in sorted(Rooms(known.values()).usable)}
     for cell in (cell for x in drafts for each, cell in x.attributes if each.name == "uses"):
         rules = items[cell.line].attributes if cell.line in items else None
-        room = rooms.get(cell.text.casefold())
+        room = rooms.get(comparable(cell.text))
         if rules and room and not dict(rules.uses).keys() <= known.keys():
             cause = f"{cell.text[:40]!r} is no id; enter the room's id, {room}"
             report.invalid[cell.line] = CellError(cell, cause)
@@ -317,15 +319,29 @@ def _check_windows(report: ItemFile) -> None:
     report.warnings.update({text: [] for _, text in still_selling(items, items)})
 
 
-def _check_id(item: FileCell, first_lines: dict[str, int]) -> None:
+def _check_id(item: FileCell, first_lines: dict[str, int], retyped: dict[str, str]) -> None:
     if not ITEM_ID.fullmatch(item.text):
         raise CellError(
             item,
             f"{item.text[:80]!r} must be 1 to 64 ASCII letters, digits, dots, dashes or"
             " underscores, starting with a letter or digit",
         )
+    item = item.holding(retyped.get(item.text, item.text))
     if (first := first_lines.setdefault(item.text, item.line)) != item.line:
         raise DuplicateError(item, first)
+
+
+def _retyped(drafts: list[Draft], options: ReadOptions, report: ItemFile) -> dict[str, str]:
+    """Map the ids of the rows that repeat a name in another typography to the first row's id. Two
+    items that the store already has stay distinct."""
+    firsts: dict[str, str] = {}
+    pairs = {}
+    for item in (draft.item.text for draft in drafts if report.names):
+        first = firsts.setdefault(comparable(report.names.get(item, item)), item)
+        if first != item and (has_hash(first) or has_hash(item)):
+            pairs[item] = first
+    stored = {each.item for each in options.stored_items()} if pairs else set()
+    return {item: first for item, first in pairs.items() if not {item, first} <= stored}
 
 
 def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> int:

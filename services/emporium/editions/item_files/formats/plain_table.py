@@ -12,6 +12,7 @@ from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
 from emporium.editions.item_files.formats.variants import Variants, with_options
 from emporium.editions.item_files.values.ids import id_of
 from emporium.editions.item_files.values.offers import Offers, without_entities
+from emporium.editions.item_files.values.typography import as_typed
 
 _VARIANT: Final = ("variationname", "variantname", "variation", "variant")
 
@@ -41,7 +42,7 @@ class _Table:
             row.line: self._variants.title(row, self._named(row).text) for row in self._rows
         }
         self._names = {row.line: self._name(row) for row in self._rows}
-        self._counts = Counter(name.text.casefold() for name in self._names.values())
+        self._counts = Counter(as_typed(name.text).casefold() for name in self._names.values())
         self._tell_apart()
 
     def drafts(self) -> Iterator[Draft]:
@@ -72,13 +73,15 @@ class _Table:
         """Make duplicate titles distinct by appending the values that differ, such as sizes."""
         namesakes = defaultdict(list)
         for row in self._rows:
-            namesakes[self._titles[row.line]].append(row)
+            namesakes[as_typed(self._titles[row.line])].append(row)
         for title, rows in namesakes.items():
             if title and len(rows) > 1:
                 for row, added in zip(rows, self._variants.differences(rows), strict=True):
                     if not added and self._variants.product(row) is not row:
                         added.append(self._sheet.field(row, "id").text)
-                    self._titles[row.line] = with_options(title, list(filter(None, added)))
+                    self._titles[row.line] = with_options(
+                        self._titles[row.line], list(filter(None, added))
+                    )
 
     def _draft(self, row: SheetRow) -> Draft | None:
         sheet, product = self._sheet, self._variants.product(row)
@@ -87,7 +90,7 @@ class _Table:
         options = self._variants.options(row) or self._variants.attributes(row)
         if item.text and any(options):
             names = (item.text, " ".join([item.text, *filter(None, options)]))
-            if self._counts[item.text.casefold()] > 1:
+            if self._counts[as_typed(item.text).casefold()] > 1:
                 item = item.holding(names[1])
         is_parent = self._variants.is_parent(product)
         if self._offers.skips(row, product, item.text, *names, is_parent=is_parent):
@@ -109,7 +112,8 @@ class _Table:
             title, topic = (cell.holding(without_entities(cell.text)) for cell in (title, topic))
         if title.column and item.text and not text and not sheet.options.is_import:
             sheet.report.warnings["the title is missing, so it is the id"].append(row.line)
-        draft = Draft(id_of(item), stock, price, topic, title if title.text else item)
+        title = title if title.text else item
+        draft = Draft(id_of(item, sheet.report.names), stock, price, topic, title)
         if not is_parent:
             self._offers.check_rules(row, product)
         return self._offers.completed(row, product, draft, *names, is_parent=is_parent)

@@ -68,7 +68,9 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
             report.warnings["the SKU is not unique, so it is not the id"].append(row.line)
         text = f"{title.text} - {' / '.join(options)}" if options else title.text
         title = title.holding(without_entities(text))
-        draft = Draft(id_of(item), without_backorders(sheet, row), price, topic, title)
+        draft = Draft(
+            id_of(item, report.names), without_backorders(sheet, row), price, topic, title
+        )
         offers.check_rules(row, product)
         return offers.completed(row, product, draft, *names)
 

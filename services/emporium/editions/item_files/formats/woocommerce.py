@@ -67,7 +67,7 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         if not draft.price.text:
             sheet.report.skipped["no price"].append(row.line)
             return None
-        return offers.with_rules_of(parent, draft)._replace(item=id_of(item))
+        return offers.with_rules_of(parent, draft)._replace(item=id_of(item, sheet.report.names))
 
     return offers.drafts(item_rows(sheet), draft_of)
 

@@ -11,13 +11,15 @@ from emporium.core.contracts.rules.limits import ITEM_ID
 from emporium.editions.item_files.draft import FileCell
 from emporium.editions.item_files.drafts import CellError
 
-_MAX_STEM: Final = 53  # leaves space for a dash and ten hex digits in an id of 64 characters
+MAX_STEM: Final = 53  # leaves space for a dash and ten hex digits in an id of 64 characters
+_HASH: Final = re.compile(r"-[0-9a-f]{10}$")
 _FORCED_TEXT: Final = re.compile(r"""'([0-9]+)|="(.+)\"""")  # how exports keep leading zeros
 _ROUNDED: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]+")
 
 
-def id_of(cell: FileCell) -> FileCell:
-    """The cell's text if it is a valid id, otherwise an id derived from it. Raises CellError."""
+def id_of(cell: FileCell, origins: dict[str, str] | None = None) -> FileCell:
+    """The cell's text if it is a valid id, otherwise an id derived from it. `origins` receives the
+    text of a derived id. Raises CellError."""
     text = cell.text.strip()
     if forced := _FORCED_TEXT.fullmatch(text):
         text = forced[1] or forced[2]
@@ -25,16 +27,31 @@ def id_of(cell: FileCell) -> FileCell:
         raise CellError(cell, "the item has neither an id nor a name")
     if _ROUNDED.fullmatch(text):
         raise CellError(cell, f"a spreadsheet has rounded {text!r}; format the column as text")
-    return cell.holding(text if ITEM_ID.fullmatch(text) else _derived(text))
+    if ITEM_ID.fullmatch(text):
+        return cell.holding(text)
+    derived = _derived(text)
+    if origins is not None:
+        origins[derived] = text
+    return cell.holding(derived)
 
 
-def ids_of(names: Iterable[str]) -> tuple[str, ...]:
+def ids_of(names: Iterable[str], origins: dict[str, str] | None = None) -> tuple[str, ...]:
     """Convert each name to an item id, skipping the names that `id_of` rejects."""
     ids = []
     for name in names:
         with suppress(CellError):
-            ids.append(id_of(FileCell(name, 0, "")).text)
+            ids.append(id_of(FileCell(name, 0, ""), origins).text)
     return tuple(ids)
+
+
+def has_hash(item: str) -> bool:
+    """Whether the id ends like a derived id that needed a hash of its name."""
+    return bool(_HASH.search(item))
+
+
+def stem_of(item: str) -> str:
+    """The id without such a hash."""
+    return _HASH.sub("", item)
 
 
 def _derived(name: str) -> str:
@@ -48,4 +65,4 @@ def _derived(name: str) -> str:
     if plain and ITEM_ID.fullmatch(stem):
         return stem
     digest = hashlib.sha256(name.encode("utf-8", "replace")).hexdigest()[:10]
-    return f"{stem[:_MAX_STEM].rstrip('-') or 'item'}-{digest}"
+    return f"{stem[:MAX_STEM].rstrip('-') or 'item'}-{digest}"

@@ -87,7 +87,7 @@ class Offers:
             report.skipped[f"not for sale according to {cell.column}"].append(row.line)
             # Ignore numeric alternative names, which could equal the id of an unrelated item.
             distinctive = [names[0], *(name for name in names[1:] if not name.isdigit())]
-            report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
+            report.inactive.update(dict.fromkeys(ids_of(distinctive, report.names), row.line))
             return True
         if cell := find(UNKNOWN):
             raise _unclear(cell._replace(line=row.line))

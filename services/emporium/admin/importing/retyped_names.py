@@ -1,0 +1,113 @@
+"""Finds the stored item of a row whose name was retyped, for example with a curly apostrophe.
+
+An id that is derived from a name has a hash of its exact characters, and a stored id never changes.
+So an unknown id is matched through the stored titles, and the row then takes the stored id.
+"""
+
+import re
+import unicodedata
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import Final
+
+from emporium.client.catalog import ReadItem
+from emporium.editions.item_files.drafts import ItemFile
+from emporium.editions.item_files.values.ids import MAX_STEM, has_hash, ids_of, stem_of
+from emporium.editions.item_files.values.typography import as_typed, comparable
+
+_RETYPED: Final = "the name matches an item with another spelling, which keeps its id"
+_SEPARATOR: Final = re.compile(r"(?<!\d)[._-]|[._-](?!\d)")
+_OTHER_SCRIPT: Final = re.compile(r"[^\W\x00-\u02ff]")
+_COMPARED: Final = MAX_STEM // 2  # the letters that two truncated stems certainly both have
+
+
+def adopt_stored_ids(
+    file: ItemFile, stored: Mapping[str, ReadItem], *, may_repeat: bool = False
+) -> dict[str, str]:
+    """Give the file's retyped rows the ids of their stored items, in place. Returns the unknown ids
+    that may mean a stored item, but not certainly, each with the id of that item. With
+    `may_repeat`, several rows can get the same id."""
+    listed = {each.item for each in file.items}
+    index, taken, adopted, doubts = _Index(stored, listed), set(listed), {}, {}
+    for unknown in [*sorted(listed - stored.keys()), *(file.inactive.keys() - stored.keys())]:
+        name = file.names.get(unknown, unknown)
+        is_explicit = name == unknown and "id" in file.columns
+        match index.namesakes(unknown, name):
+            case [only] if only in taken and not may_repeat:
+                doubts[unknown] = only
+            case [only] if not is_explicit and _same_stem(only, unknown):
+                adopted[unknown] = only
+                taken.add(only)
+            case [first, *_]:
+                doubts[unknown] = first
+            case _ if similar := index.similar(unknown, name):
+                doubts[unknown] = similar
+    for each, source in zip(file.items, file.sources, strict=True):
+        if each.item in adopted:
+            file.warnings[_RETYPED].append(source.line)
+    file.items = tuple(
+        replace(each, item=adopted[each.item]) if each.item in adopted else each
+        for each in file.items
+    )
+    file.inactive = {adopted.get(item, item): line for item, line in file.inactive.items()}
+    return doubts
+
+
+class _Index:
+    """The stored items by their titles, and by the stems of their ids."""
+
+    def __init__(self, stored: Mapping[str, ReadItem], listed: set[str]) -> None:
+        self._stored, self._listed = stored, listed
+
+    @cached_property
+    def _by_title(self) -> dict[tuple[str, bool], list[str]]:
+        """Omits the items with an id of their own, such as an SKU."""
+        found = defaultdict(list)
+        for item, each in self._stored.items():
+            if has_hash(item) or any(_same_stem(item, x) for x in ids_of([each.title])):
+                found[comparable(each.title), has_hash(item)].append(item)
+        return found
+
+    @cached_property
+    def _by_stem(self) -> dict[tuple[str, bool], str]:
+        """The unlisted items whose title is not the name that gave them their id."""
+        return {
+            (_letters(item), has_hash(item)): item
+            for item, each in self._stored.items()
+            if item not in self._listed and ids_of([each.title]) != (item,)
+        }
+
+    def namesakes(self, unknown: str, name: str) -> list[str]:
+        """The ids of the items whose title is `name` in any typography, or at least two of them."""
+        key = comparable(name)
+        return [x for kind in _kinds(unknown) for x in self._by_title.get((key, kind), [])[:2]]
+
+    def similar(self, unknown: str, name: str) -> str:
+        """The id of an item that has another title now, but may come from this name."""
+        for typed in ids_of([as_typed(name)]):
+            if typed in self._stored and typed not in self._listed:
+                return typed
+        # A stem omits the letters of other scripts, and the end of a long name.
+        is_truncated = len(stem_of(unknown)) >= MAX_STEM - 1
+        if is_truncated or _OTHER_SCRIPT.search(unicodedata.normalize("NFKD", name)):
+            return ""
+        found = (self._by_stem.get((_letters(unknown), kind)) for kind in _kinds(unknown))
+        return next(filter(None, found), "")
+
+
+def _kinds(item: str) -> tuple[bool, ...]:
+    """The values of `has_hash` for the ids that `item` can be a retyped form of. Typography alone
+    never turns one id without a hash into another."""
+    return (True, False) if has_hash(item) else (True,)
+
+
+def _letters(item: str) -> str:
+    """The id without its hash, case and separators, except for those between digits."""
+    return _SEPARATOR.sub("", stem_of(item).lower())
+
+
+def _same_stem(first: str, second: str) -> bool:
+    first, second = (re.sub("[._-]", "", _letters(each)) for each in (first, second))
+    return first[:_COMPARED] == second[:_COMPARED]
