@@ -68,7 +68,7 @@ def test_orders_are_filtered_by_item_and_state(browser: Browser, store: RunningS
         rows_are(page, "#11", "#1")
         page.reload()
         rows_are(page, "#11", "#1")
-        assert [each["item"] for each in downloaded(page)[1]] == ["show-0", "gala"]
+        assert [each["item"] for each in downloaded(page)[1]] == ["gala", "show-0"]
         inspect(page, "orders-filtered")
         enter(page, item="a/b")
         press(page, "Search")

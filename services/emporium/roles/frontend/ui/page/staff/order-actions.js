@@ -6,7 +6,7 @@ import { count, plural } from "../dom.js";
 import { money, totalOf } from "../money.js";
 import { notify } from "./changes.js";
 import { decide } from "./dialog.js";
-import { readOrder } from "./orders.js";
+import { readOrder } from "./order-search.js";
 import { field, integerInput, paragraph, warning } from "./parts.js";
 import { orderNews } from "./results.js";
 import { clusterNow } from "./stock.js";

@@ -1,8 +1,7 @@
-// The Orders page: the newest orders, by number, customer, item and state. It does not update
-// by itself, because rows would move away under the pointer during a sale.
+// The Orders page: the newest orders, by number, reference, customer, item and state. It does not
+// update by itself, because rows would move away under the pointer during a sale.
 
-import { callAs, hasScope } from "../access.js";
-import { having, isProblem, noSuchOrder, pathTo, withQuery } from "../api.js";
+import { hasScope } from "../access.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money, totalOf } from "../money.js";
 import { commandHint } from "./command.js";
@@ -10,16 +9,15 @@ import { orderExport } from "./export.js";
 import { itemSuggestions } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
+import { findOrders } from "./order-search.js";
 import { badge, button, empty, heading, pageHead, paragraph, searchForm, table } from "./parts.js";
-import { idsNamed, isId, titleCache } from "./titles.js";
+import { idsNamed, isId, MAX_NAMED, titleCache } from "./titles.js";
 
-const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
-const ITEM_HINT = "Enter one item's whole title, or ids separated by commas.";
+const ITEM_HINT = "Enter a part of an item's title, or ids separated by commas.";
 const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
 
-export const readOrder = (number) => callAs("read", pathTo`v1/orders/${number}`, having("number", "lines")).catch(noSuchOrder(number));
 export const customerLink = (customer) => (customer ? linkTo("orders", { q: customer }, customer) : "–");
 
 export function orderBadge({ side, state = "placed", replaced_by: successor }) {
@@ -44,87 +42,75 @@ export function orderTable(columns, orders, cellsOf) {
   return table(withReference(columns, ["Reference", "wide"]), rows.map((row, place) => withReference(row, orders[place].reference ?? "–")));
 }
 
-/** A filtered request scans a bounded range, so this reads on until the page is full. It passes each
- * incomplete page to `goesOn`, which says whether to continue. */
-async function readPage(filters, before, goesOn) {
-  const page = { orders: [], next: before };
-  do {
-    const path = withQuery("v1/ledger", { ...filters, limit: PAGE_ORDERS - page.orders.length, before: page.next });
-    const { orders, next } = await callAs("read", path, having("orders", "next"));
-    page.orders.push(...orders);
-    page.next = next;
-  } while (page.next && page.orders.length < PAGE_ORDERS && (await goesOn(page)));
-  return page;
-}
-
-/** A customer's id can look like an order number, so such a text finds both. A number ignores the other filters. */
-async function findOrders(filters, before, goesOn) {
-  const number = !before && /^#?0*([1-9]\d{0,14})$/.exec(filters.customer)?.[1];
-  const except = (type, instead) => (error) => (number && isProblem(error, type) ? instead : Promise.reject(error));
-  const [page, numbered] = await Promise.all([
-    readPage(filters, before, goesOn).catch(except("feature-not-enabled", { orders: [] })),
-    number && readOrder(number).catch(except("not-found", null)),
-  ]);
-  const others = page.orders.filter((each) => each.number !== numbered?.number);
-  return { ...page, found: numbered ? [numbered, ...others] : others };
-}
-
-function nothing({ customer, item, state }, before) {
+function nothing({ q, item, title, state, before }) {
   if (before) return empty("No older orders");
-  if (!customer && !item && !state) return empty("No orders yet", paragraph("Orders appear here when your backend places them."));
+  if (!q && !item && !title && !state) return empty("No orders yet", paragraph("Orders appear here when your backend places them."));
   return empty(
     "No orders match",
-    customer && paragraph("Enter an order number, or a customer's id exactly as your backend sends it."),
-    item && paragraph(`${ITEM_HINT} A room's orders are in the guest list on its page.`),
+    q && paragraph("Enter an order number, a whole reference, or a part of a customer."),
+    (item || title) && paragraph(`${ITEM_HINT} A room's orders are in the guest list on its page.`),
   );
 }
 
+/** The filter for the text in the field Item, as {item} or {title}, or else a {problem}. */
+async function itemFilter(text) {
+  if (!text) return {};
+  const named = await idsNamed(text).catch(() => []);
+  if (named.length > MAX_NAMED) return { problem: `More than ${MAX_NAMED} items match. Enter more of the title.` };
+  if (named.length > 1) return { title: text };
+  const ids = named.length ? named : text.split(/\s*,\s*/).filter(Boolean);
+  return ids.every(isId) ? { item: ids.join() } : { problem: ITEM_HINT };
+}
+
 /** Returns {root, showItem}. `showItem(title)` names the filter's item, unless the user has typed over it. */
-function filterForm({ customer, item, state }) {
+function filterForm({ q: text, item, title, state }) {
   const { list, suggest } = itemSuggestions();
   const typed = () => {
     name.setCustomValidity("");
     suggest(name.value);
   };
-  const name = make("input", { type: "search", id: "item", placeholder: "Item", "aria-label": "Item", autocapitalize: "off", value: item, list: list.id, input: typed, focus: () => suggest(name.value) });
-  const showItem = (title) => {
-    name.defaultValue = title;
+  const name = make("input", { type: "search", id: "item", placeholder: "Item", "aria-label": "Item", autocapitalize: "off", value: title || item, list: list.id, input: typed, focus: () => suggest(name.value) });
+  const showItem = (shown) => {
+    name.defaultValue = shown;
   };
   const options = ["", ...STATES].map((value) => make("option", { value, selected: value === state && "" }, capitalized(value || "any state")));
   const states = make("select", { id: "state", "aria-label": "State", change: () => states.form.requestSubmit() }, ...options);
   const search = async (q) => {
-    const ids = name.value === name.defaultValue ? [item] : await idsNamed(name.value.trim());
-    name.setCustomValidity(ids ? "" : ITEM_HINT);
-    if (name.reportValidity()) go(urlOf("orders", { q, item: ids.join(), state: states.value }));
+    const { problem = "", ...filter } = name.value === name.defaultValue ? { item, title } : await itemFilter(name.value.trim());
+    name.setCustomValidity(problem);
+    if (name.reportValidity()) go(urlOf("orders", { q, ...filter, state: states.value }));
   };
-  return { root: searchForm("Order number or customer", customer, 128, search, name, list, states), showItem };
+  return { root: searchForm("Number, reference or customer", text, 128, search, name, list, states), showItem };
 }
 
-export function ordersPage({ q = "", item = "", state = "", before }, signal) {
+export function ordersPage({ q = "", part, item = "", title = "", state = "", before }, signal) {
   const [list, pages] = [make("div", {}, make("p", { class: "empty" }, "Loading orders…")), make("footer")];
-  const filters = { customer: q, item, state };
+  const filters = { q, part, item, title, state, before };
   const isOneItem = isId(item);
-  const exporting = orderExport(filters, signal);
+  let search = null;
+  const exporting = orderExport(() => search, signal);
   const form = filterForm(filters);
   const { titleOf, read: readTitles } = titleCache();
   const showOrders = async (orders) => {
     await readTitles(orders.flatMap(({ lines }) => lines.slice(0, FIRST_LINES).map((line) => line.item)));
     patch(list, orderTable(COLUMNS, orders, (order) => cells(order, titleOf)));
   };
-  const showPart = async ({ orders, next }) => {
+  const showPart = async (orders, left) => {
     if (orders.length) await showOrders(orders);
-    patch(pages, paragraph(`Searching ${count(next - 1)} older orders…`));
+    patch(pages, paragraph(`Searching ${count(left)} older orders…`));
     return !signal.aborted;
   };
   const { said, refresh } = keepLoaded(signal, async () => {
     if (isOneItem) await readTitles([item]);
-    form.showItem(titleOf(item));
-    const { orders, found, next } = await findOrders(filters, before, showPart);
-    if (found.length) await showOrders(found);
-    else patch(list, nothing(filters, before));
+    form.showItem(title || titleOf(item));
+    search = await findOrders(filters, showPart);
+    const { orders, next, isPart } = search;
+    if (orders.length) await showOrders(orders);
+    else patch(list, nothing(filters));
     exporting.hidden = !orders.length;
-    const link = (cursor, text) => linkTo("orders", { q, item, state, before: cursor }, text, { class: "button quiet" });
-    patch(pages, ...[before && link(null, "Newest orders"), next && link(next, "Older orders")].filter(Boolean));
+    const link = (text, changes) => linkTo("orders", { ...filters, part: isPart && 1, ...changes }, text, { class: "button quiet" });
+    const wider = q && !isPart && link("Search all customers for this text", { part: 1, before: null });
+    patch(pages, ...[wider, before && link("Newest orders", { before: null }), next && link("Older orders", { before: next })].filter(Boolean));
   });
   const selling = commandHint("Sell at the door", "The command confirms an order at once, and collects no money. The item must be on sale.");
   selling.show(hasScope("sell") ? [`buy ${isOneItem ? item : "ITEM"}:1 --customer NAME`] : []);

@@ -3,6 +3,8 @@
 import { isProblem } from "../api.js";
 import { findItems, folded, readItem } from "../search.js";
 
+export const MAX_NAMED = 500;
+
 export const isId = (text) => /^\w[\w.-]{0,63}$/.test(text);
 
 /** The item, or null if the store has none with this id. */
@@ -21,13 +23,16 @@ export function titleCache() {
   return { titleOf: (id) => titles.get(id) ?? id, read };
 }
 
-/** The ids of the items with this title. A text that is an id, or no title, is a list of ids, or else gives null. */
+/** The ids of the items whose id is this text, or whose title has all its words. It stops after `MAX_NAMED`. */
 export async function idsNamed(text) {
-  if (!text) return [];
-  const { items } = await findItems({ text }, () => false).catch(() => ({ items: [] }));
-  const titled = items.filter(({ title }) => folded(title) === folded(text)).map(({ item }) => item);
-  const isTitle = titled.length && !items.some(({ item }) => item === text);
-  if (isTitle) return titled;
-  const ids = text.split(/\s*,\s*/).filter(Boolean);
-  return ids.every(isId) ? ids : null;
+  const words = folded(text).split(/\s+/);
+  const isNamed = ({ item, title }) => item === text || words.every((word) => folded(title).includes(word));
+  const ids = [];
+  let after = null;
+  do {
+    const page = await findItems({ text, after }, () => false);
+    ids.push(...page.items.filter(isNamed).map(({ item }) => item));
+    after = page.next;
+  } while (after && ids.length <= MAX_NAMED);
+  return ids;
 }
