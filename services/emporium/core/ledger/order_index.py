@@ -30,7 +30,7 @@ from emporium.core.ledger.records import change_of
 from emporium.core.ledger.row_pages import records_of
 from emporium.core.ledger.sales import Ledger
 
-PAGE_ROWS: Final = 1_024
+PAGE_ROWS: Final = 256
 MAX_EXAMINED: Final = 16_384
 """The most order numbers that one call of `candidates` examines."""
 _BITS: Final = {HELD: 1, CONFIRMED: 2, CANCELLED: 4, EXPIRED: 8}
@@ -58,7 +58,7 @@ class OrderIndex:
     def extend(self, position: int) -> bool:
         """Add the next rows up to row `position`, with bounded work. Returns whether the index has
         that row."""
-        texts = self.ledger.rows.after(self._rows, position, PAGE_ROWS, 2 * PAGE_BYTES)
+        texts = self.ledger.rows.after(self._rows, position, PAGE_ROWS, PAGE_BYTES)
         for record in records_of(texts):
             change = change_of(record)
             if isinstance(change, OrderChange):

@@ -3,8 +3,9 @@
 Each step takes its candidates from the narrowest source: the ledger's own index of customers, the
 `OrderIndex`, or else the rows themselves. Every candidate is then checked against its row.
 
-While the `OrderIndex` lacks rows, a step extends it and also scans. Finishing the index first would
-delay the first page, whose orders are often among the first rows that a scan reads.
+While the `OrderIndex` lacks rows, each step extends it, and some steps also scan. Finishing the
+index first would delay the first page, whose orders are often among the first rows that a scan
+reads.
 """
 
 from collections.abc import Iterable
@@ -23,6 +24,7 @@ from emporium.core.ledger.sales import Ledger
 from emporium.core.replication.snapshots.rows import limit_size
 
 STEP_ROWS: Final = 256
+_STEPS_PER_SCAN: Final = 8  # while the index lacks rows; the first step scans, so a page advances
 
 
 class OrderScan:
@@ -37,7 +39,7 @@ class OrderScan:
             self._next = self._watermark
         self._orders: list[Order] = []
         self._times: list[tuple[int | None, int | None]] = []
-        self._bytes = 0
+        self._bytes = self._steps = 0
 
     @property
     def _at_end(self) -> bool:
@@ -49,8 +51,12 @@ class OrderScan:
             return True
         query, book = self._query, OrderBook(index.ledger, self._query.position)
         wanted, examined_bytes = query.wanted, 0
-        if not wanted.customer and is_indexed(wanted) and index.extend(query.position):
+        uses_index = is_indexed(wanted) and not wanted.customer
+        self._steps += 1
+        if uses_index and index.extend(query.position):
             placements, following = self._indexed(index, book)
+        elif uses_index and self._steps % _STEPS_PER_SCAN != 1:
+            return False
         else:
             placements, following = self._scanned(index.ledger, book)
         for placed in placements:
