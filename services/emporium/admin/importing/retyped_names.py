@@ -29,11 +29,14 @@ def adopt_stored_ids(
     """Give the file's retyped rows the ids of their stored items, in place. Returns the unknown ids
     that may mean a stored item, but not certainly, each with the id of that item. With
     `may_repeat`, several rows can get the same id."""
-    listed = {each.item for each in file.items}
+    titles = {each.item: each.title for each in file.items}
+    listed = set(titles)
     index, taken, adopted, doubts = _Index(stored, listed), set(listed), {}, {}
     for unknown in [*sorted(listed - stored.keys()), *(file.inactive.keys() - stored.keys())]:
-        name = file.names.get(unknown, unknown)
+        name, title = file.names.get(unknown, unknown), titles.get(unknown, "")
         is_explicit = name == unknown and "id" in file.columns
+        if name == unknown and has_hash(unknown) and ids_of([title]) == (unknown,):
+            name = title  # `check-items --output` writes the derived ids
         match index.namesakes(unknown, name):
             case [only] if only in taken and not may_repeat:
                 doubts[unknown] = only

@@ -10,6 +10,7 @@ from emporium import ReadItem
 from emporium.admin.importing.import_plan import plan_import
 from emporium.admin.importing.store_items import as_file_items
 from emporium.core.ops.text_files import FileError
+from emporium.editions.files import items_as_lines, parse_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
 from emporium.local.errors import LocalError
@@ -131,6 +132,12 @@ def test_a_row_without_an_id_cannot_repeat_a_row_with_it():
     stored = created(table(STRAIGHT))
     with pytest.raises(LocalError, match=f"file:3.*{min(stored)}"):
         writes(table((min(stored), STRAIGHT), ("", CURLY), header=("id", "name")), stored)
+
+
+def test_a_normalized_file_finds_the_item_too():
+    """`check-items --output` has derived the id without the store."""
+    stored, text = created(table(STRAIGHT)), items_as_lines(parse_items(table(CURLY)))
+    assert writes(text, stored).keys() == stored.keys()
 
 
 def test_two_stored_spellings_stay_apart_and_a_third_is_ambiguous():
