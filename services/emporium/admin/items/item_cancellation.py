@@ -5,11 +5,13 @@ was read, and an order is cancelled or replaced at most once, so runs can repeat
 """
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
+from functools import cache
 from http import HTTPStatus
-from itertools import islice
+from itertools import pairwise
 from typing import Final, NamedTuple
 
+from emporium.admin.items.order_chains import OrderChains
 from emporium.admin.items.order_search import Progress, scan
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
@@ -20,9 +22,6 @@ from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
 from emporium.core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
 
 _ATTEMPTS: Final = 50  # limits the retries for an order that its buyer keeps replacing
-# How many orders are read at once when looking up a replacement. One run's replacements have
-# consecutive numbers, so one read serves many lookups.
-_SUCCESSORS: Final = 32
 
 
 class Removal(NamedTuple):
@@ -31,6 +30,7 @@ class Removal(NamedTuple):
     order: int
     state: str
     customer: str
+    reference: str | None
     units: int
     amount: int
     kept_lines: int
@@ -39,10 +39,16 @@ class Removal(NamedTuple):
 class Refund(NamedTuple):
     """The amount to refund for a paid order. `earlier` is false if this run is known to have
     cancelled or replaced the order. Otherwise it is true, and an earlier run may already have
-    listed the refund."""
+    listed the refund.
+
+    The money stays the payer's after a transfer. So `customer` is that of the chain's first order,
+    and `reference` that of its first paid order. `later_references` are those that replacements
+    have named since, which may be further payments."""
 
     order: int
     customer: str
+    reference: str | None
+    later_references: tuple[str, ...]
     amount: int
     cancelled_at: str
     replaced_by: int | None
@@ -95,29 +101,31 @@ class ItemCancellation:
         """All refunds that are due for the items, including those that this run did not cause.
         Earlier refunds come first and this run's refunds last, both sorted by cancellation time."""
         found, own = [], {each.order for each in self.removed}
-        for order, amount in self._reductions():
-            response = self._store.get(path_to("/v1/orders/{}/history", order.number))
-            require_field(response, "history", f"order {order.number}")
-            times = {each["state"]: each["at"] for each in response["history"]}
-            if CONFIRMED in times:
+        chains, times_of = OrderChains(self._store, self._orders), cache(self._times)
+        for order, amount in self._reductions(chains):
+            if CONFIRMED in (times := times_of(order.number)):
+                payment = _payment(chains.up_to(order), times_of)
                 details = times[CANCELLED], order.replaced_by, order.number not in own
-                found.append(Refund(order.number, order.customer, amount, *details))
+                found.append(Refund(order.number, *payment, amount, *details))
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
-    def _reductions(self) -> Iterator[tuple[Order, int]]:
+    def _times(self, number: int) -> dict[str, str]:
+        """The time at which the order entered each of its states."""
+        response = self._store.get(path_to("/v1/orders/{}/history", number))
+        require_field(response, "history", f"order {number}")
+        return {each["state"]: each["at"] for each in response["history"]}
+
+    def _reductions(self, chains: OrderChains) -> Iterator[tuple[Order, int]]:
         """Yield the orders that were cancelled, or replaced by an order that spends less on the
         items. Each comes with the amount by which its total fell."""
-        known = {each.number: each for each in self._orders}
         cancelled = [each for each in self._orders if each.state == CANCELLED]
         for done, order in enumerate(cancelled):
             self._progress(f"Listing the refunds: {done:,} of {len(cancelled):,} orders")
             lost, amount = self._removal(order).amount, order.total
-            if number := order.replaced_by:
-                if number not in known:
-                    page = scan(self._store, {"after": number - 1, "limit": _SUCCESSORS})
-                    known |= {n["number"]: order_from(n) for n in islice(page, _SUCCESSORS)}
-                lost -= self._removal(known[number]).amount
-                amount -= known[number].total
+            if order.replaced_by:
+                successor = chains.order(order.replaced_by)
+                lost -= self._removal(successor).amount
+                amount -= successor.total
             if lost > 0 and amount > 0:
                 yield order, amount
 
@@ -136,7 +144,8 @@ class ItemCancellation:
         kept = self._kept(order)
         units = order.quantity - sum(line.quantity for line in kept)
         amount = order.total - sum(line.quantity * (line.price or 0) for line in kept)
-        return Removal(order.number, order.state, order.customer, units, amount, len(kept))
+        names = order.customer, order.reference
+        return Removal(order.number, order.state, *names, units, amount, len(kept))
 
     def _remove(self, order: Order) -> None:
         """Remove the items from an order, or from its replacement if it has been replaced."""
@@ -190,3 +199,21 @@ class ItemCancellation:
         if order is None:
             raise StoreError(f"order {number} does not exist")
         return order
+
+
+def _payment(
+    chain: Sequence[Order], times_of: Callable[[int], Container[str]]
+) -> tuple[str, str | None, tuple[str, ...]]:
+    """The `customer`, `reference` and `later_references` of a refund for the chain's last order,
+    which was paid. A chain can begin with holds that were replaced unpaid, and only their history
+    shows that. So it is read only where the next order has another reference or names the buyer."""
+    paid = 0
+    for index, (order, successor) in enumerate(pairwise(chain)):
+        is_named = not (chain[0].customer or order.customer) and successor.customer
+        if is_named or order.reference != successor.reference:
+            if CONFIRMED in times_of(order.number):
+                break
+            paid = index + 1
+    reference = chain[paid].reference
+    later = (x.reference for x in chain[paid:] if x.reference and x.reference != reference)
+    return chain[0].customer or chain[paid].customer, reference, tuple(dict.fromkeys(later))

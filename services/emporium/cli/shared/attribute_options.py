@@ -20,10 +20,15 @@ class _Merge(argparse.Action):
 
 
 def add_options(
-    parser: argparse.ArgumentParser, attributes: Iterable[Attribute], *, is_new: bool = True
+    parser: argparse.ArgumentParser,
+    attributes: Iterable[Attribute],
+    *,
+    is_new: bool = True,
+    **helps: str,
 ) -> None:
     """Add an option for each attribute. `is_new` is false for a command that edits an item, whose
-    help then says that an omitted option keeps the current value."""
+    help then says that an omitted option keeps the current value. `helps` replaces the help of the
+    attributes that it names."""
     for each in attributes:
         kind, options = each.kind, dict[str, Any](action=argparse.BooleanOptionalAction)
         initial = kind.shown(each.default)
@@ -35,6 +40,7 @@ def add_options(
         on_ticket = f" (a ticket's {each.ticket_label.lower()})" if each.ticket_label else ""
         default = initial if is_new else "unchanged"
         text = f"{each.meaning}{on_ticket}{kind.hint} (default: {default})"
+        text = helps.get(each.name, text)
         name = f"--{each.name.replace('_', '-')}"
         parser.add_argument(name, help=text.replace("%", "%%"), **options)
 

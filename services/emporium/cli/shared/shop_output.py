@@ -8,7 +8,7 @@ from typing import Any
 from emporium.cli.shared.attribute_options import default_texts, set_texts, texts_of
 from emporium.cli.shared.console import Console
 from emporium.client.catalog import ReadItem, with_numbers
-from emporium.client.orders import CONFIRMED, Order, order_from
+from emporium.client.orders import CONFIRMED, Order
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
 from emporium.core.contracts.rules.attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
@@ -39,7 +39,7 @@ def print_items(
         for name, text in default_texts(SHOWN_ITEM_ATTRIBUTES).items()
     }
     header = ("item", "stock", "held", "price", *optional, *texts)
-    _print_table(console, header, rows, {"held": "0"} | optional)
+    print_table(console, header, rows, {"held": "0"} | optional)
 
 
 def _values(item: ReadItem | InitialItem) -> dict[str, Any]:
@@ -58,11 +58,8 @@ def print_item(console: Console, item: ReadItem, *, as_json: bool, decimals: int
         print_items(console, [item], ("topic", "title"), decimals)
 
 
-def print_orders(
-    console: Console, documents: Sequence[Mapping[str, Any]], decimals: int = 2
-) -> None:
+def print_orders(console: Console, orders: Sequence[Order], decimals: int = 2) -> None:
     """Print one row for each order."""
-    orders = [order_from(each) for each in documents]
     has_carts = any(len(each.lines) > 1 for each in orders)
     rows = [
         (
@@ -81,7 +78,7 @@ def print_orders(
     ]
     optional = {"total": "", "state": CONFIRMED} | default_texts(ORDER_ATTRIBUTES)
     header = ("number", "item", "quantity", "side", "price", "committed_at", "request_id")
-    _print_table(console, (*header, *optional), rows, optional)
+    print_table(console, (*header, *optional), rows, optional)
 
 
 def order_document(order: Order) -> dict[str, Any]:
@@ -112,7 +109,7 @@ def print_order(console: Console, order: Order, *, as_json: bool, decimals: int 
             console.line(f"{name.replace('_', ' ').capitalize()}: {value}")
 
 
-def _print_table(
+def print_table(
     console: Console,
     header: Sequence[str],
     rows: Sequence[Sequence[str]],

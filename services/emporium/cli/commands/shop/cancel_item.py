@@ -20,6 +20,7 @@ from emporium.cli.shared.amounts import decimals_of
 from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
+from emporium.cli.shared.shop_output import print_table
 from emporium.client._calls import DEADLINE_S
 from emporium.client.http_client import Client, StoreError
 from emporium.core.contracts.messages.events import CONFIRMED, HELD
@@ -36,7 +37,8 @@ def register(commands: Commands) -> None:
         "cancel-item",
         help="cancel items in all orders, and list the refunds",
         description="Take items off sale, remove them from all held and confirmed orders, and list"
-        " the refunds. Orders keep their other lines. The command is safe to repeat.",
+        " the refunds, each with the customer who paid and the payment's reference. Orders keep"
+        " their other lines. The command is safe to repeat.",
     )
     add_routes(parser, "manage")
     parser.add_argument(
@@ -163,12 +165,12 @@ def _print_plan(console: Console, plan: Sequence[Removal], decimals: int) -> Non
         return
     rows = [
         (
-            *(str(each.order), each.state, each.customer or "-", str(each.units)),
-            *(format_price(each.amount, decimals), str(each.kept_lines)),
+            *(str(each.order), each.state, each.customer or "-", each.reference or "-"),
+            *(str(each.units), format_price(each.amount, decimals), str(each.kept_lines)),
         )
         for each in plan
     ]
-    console.table(Removal._fields, rows)
+    print_table(console, Removal._fields, rows, {"reference": "-"})
     for state, label in (CONFIRMED, "Paid, to cancel and refund"), (HELD, "Unpaid, to release"):
         if entries := [each for each in plan if each.state == state]:
             console.line(f"{label}: {_total(entries, decimals)}")
@@ -195,10 +197,14 @@ def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -
         if entries := [each for each in refunds if each.earlier == earlier]:
             console.title(f"{title}: {_total(entries, decimals)}")
             rows = [
-                (str(order), customer or "-", format_price(amount, decimals), at, str(new or "-"))
-                for order, customer, amount, at, new, _ in entries
+                (
+                    *(str(order), customer or "-", reference or "-", ", ".join(later) or "-"),
+                    *(format_price(amount, decimals), at, str(new or "-")),
+                )
+                for order, customer, reference, later, amount, at, new, _ in entries
             ]
-            console.table(Refund._fields[:-1], rows)
+            optional = {"reference": "-", "later_references": "-"}
+            print_table(console, Refund._fields[:-1], rows, optional)
     if refunds:
         total = _total(refunds, decimals)
         console.line(f"The store moves no money. Refund each listed order once: {total}.")

@@ -19,6 +19,7 @@ from emporium.cli.shared.amounts import amount, decimals_of, minor_units
 from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json
+from emporium.cli.shared.order_references import order_number
 from emporium.cli.shared.shop_output import print_order
 from emporium.client.http_client import Line, Refused, Unknown
 from emporium.client.outcomes import OrderOutcome
@@ -28,9 +29,13 @@ from emporium.core.contracts.rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
 from emporium.core.ops.config.arguments import whole_number
-from emporium.local.errors import LocalError
+from emporium.local.errors import CommandLineError, LocalError
 
 _KEY_OPTIONS = {"request_id": "--key", "replaces_request_id": "--replaces-request-id"}
+_BY_REFERENCE = (
+    "the order with this reference, or its latest replacement; fails if unrelated orders share the"
+    " reference, or after a transfer to another customer"
+)
 
 
 def register(commands: Commands) -> None:
@@ -45,7 +50,10 @@ def register(commands: Commands) -> None:
         help="ITEM[:QUANTITY][@PRICE], such as ticket:2; with @25.00, any other price is rejected",
     )
     parser.add_argument(
-        "--customer", type=nonempty_text, metavar="ID", help="customer ID (default: anonymous)"
+        "--customer",
+        type=nonempty_text,
+        metavar="ID",
+        help="customer ID (default: that of the replaced order, or anonymous)",
     )
     parser.add_argument(
         "--hold",
@@ -58,7 +66,18 @@ def register(commands: Commands) -> None:
         type=idempotency_key,
         help="idempotency key, which makes it safe to repeat the command (default: a new key)",
     )
-    add_options(parser, EXTENDED_CART_ATTRIBUTES)
+    add_options(
+        parser,
+        EXTENDED_CART_ATTRIBUTES,
+        reference="your own opaque id for the order, such as its payment's"
+        " (default: that of the replaced order, or none)",
+    )
+    parser.add_argument(
+        "--replaces-reference",
+        type=nonempty_text,
+        metavar="TEXT",
+        help=f"like --replaces, for {_BY_REFERENCE} (default: none)",
+    )
     add_json(parser)
     parser.set_defaults(run=buy)
     for name, summary in (
@@ -67,8 +86,19 @@ def register(commands: Commands) -> None:
     ):
         parser = commands.add_parser(name, help=summary)
         add_routes(parser, "sell")
-        parser.add_argument(
-            "number", type=whole_number(1, LAST_NUMBER), metavar="NUMBER", help="order number"
+        order = parser.add_mutually_exclusive_group(required=True)
+        order.add_argument(
+            "number",
+            type=whole_number(1, LAST_NUMBER),
+            nargs="?",
+            metavar="NUMBER",
+            help="order number (default: the order of --reference)",
+        )
+        order.add_argument(
+            "--reference",
+            type=nonempty_text,
+            metavar="TEXT",
+            help=f"{name} {_BY_REFERENCE} (default: order NUMBER)",
         )
         parser.add_argument(
             "--key",
@@ -99,11 +129,16 @@ def _line(text: str) -> tuple[str, int, Decimal | None]:
 
 def buy(arguments: argparse.Namespace, console: Console) -> int:
     """Place an order, and print it."""
-    if arguments.replaces and not arguments.replaces_request_id:
+    replaced = arguments.replaces_reference
+    if replaced and arguments.replaces:
+        raise CommandLineError("--replaces cannot be combined with --replaces-reference")
+    if (replaced or arguments.replaces) and not arguments.replaces_request_id:
         _act_as_staff(arguments)
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         lines = [Line(item, n, minor_units(price, decimals)) for item, n, price in arguments.lines]
+        if replaced:
+            arguments.replaces = order_number(store, replaced, decimals, arguments.key)
         try:
             outcome = store.place_order(
                 *(lines, arguments.customer or "", arguments.hold, arguments.key),
@@ -126,7 +161,8 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
         decimals = decimals_of(store)
         cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
         action = store.confirm if arguments.command == "confirm" else cancel
-        outcome = action(arguments.number, arguments.key)
+        number = arguments.number or order_number(store, arguments.reference, decimals)
+        outcome = action(number, arguments.key)
     retry = "it is safe to repeat the command"
     return _report(outcome, retry, console, decimals, arguments)
 

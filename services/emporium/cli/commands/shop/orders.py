@@ -10,6 +10,7 @@ from emporium.cli.shared import item_changes, shop_output
 from emporium.cli.shared.amounts import decimals_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, item_id
+from emporium.client.orders import order_from
 from emporium.core.contracts.messages.shop_requests import ORDER_STATES
 from emporium.core.contracts.rules.limits import LAST_NUMBER
 from emporium.core.ops.config.arguments import whole_number
@@ -44,6 +45,19 @@ def register(commands: Commands) -> None:
         help="list only this customer's orders (default: all customers)",
     )
     parser.add_argument(
+        "--reference",
+        type=nonempty_text,
+        metavar="TEXT",
+        help="list only orders with exactly this reference (default: all orders)",
+    )
+    parser.add_argument(
+        "--search",
+        type=nonempty_text,
+        metavar="TEXT",
+        help="list only orders whose reference is this text, or whose customer contains it in any"
+        " letter case; slower than --reference (default: all orders)",
+    )
+    parser.add_argument(
         "--item",
         type=item_id,
         action="append",
@@ -63,23 +77,25 @@ def register(commands: Commands) -> None:
 
 def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     """Print the newest orders, the newest first."""
-    number, customer, key = arguments.number, arguments.customer, arguments.key
-    items, state = arguments.item or [], arguments.state
-    if number and (items or state):
-        raise CommandLineError("--item and --state cannot be combined with an order NUMBER")
+    number, key, items = arguments.number, arguments.key, arguments.item or []
+    filters = {name: vars(arguments)[name] or "" for name in ("customer", "reference", "state")}
+    filters |= {"item": ",".join(items), "q": arguments.search or ""}
+    if number and any(filters.values()):
+        raise CommandLineError(
+            "--reference, --search, --item and --state cannot be combined with an order NUMBER"
+        )
     if number:
         return _show_order(arguments, console)
     if key:
         raise CommandLineError("--key needs an order NUMBER")
     with operator_of(arguments) as store:
         item_changes.warn(indirect_orders(store, items).values())
-        filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
         orders = newest_orders(store, arguments.last, filters, console.progress)
         decimals = decimals_of(store)
     if arguments.json:
         console.line(json.dumps(orders, indent=1))
         return 0
-    shop_output.print_orders(console, orders, decimals)
+    shop_output.print_orders(console, [*map(order_from, orders)], decimals)
     return 0
 
 

@@ -174,6 +174,55 @@ def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
     assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 3: 6000}
 
 
+def payments(report):
+    """Whom each refund pays, for which references, and how much."""
+    fields = "customer", "reference", "later_references", "amount"
+    return [tuple(map(each.get, fields)) for each in report["refunds"]]
+
+
+def test_the_refunds_of_a_chain_go_to_its_payment(shop, run):
+    """It began with another item, and had a partial refund and a transfer."""
+    shop.place_order({"cap": 18}, "ada", reference="pay-1")
+    shop.place_order({"show": 3}, replaces=1)
+    shop.place_order({"show": 2}, replaces=2)
+    shop.place_order({"show": 2}, "eve", replaces=3, reference="gift-1")
+    assert run("cancel-item show --dry-run --json")["orders"][0]["reference"] == "gift-1"
+    assert payments(run("cancel-item show --yes --json")) == [
+        ("ada", "pay-1", [], 3000),
+        ("ada", "pay-1", ["gift-1"], 6000),
+    ]
+    table = run("cancel-item show --yes").out
+    assert [table.count(each) for each in ("ada", "pay-1", "gift-1", "eve")] == [2, 2, 1, 0]
+
+
+@pytest.mark.parametrize(
+    ("hold_seconds", "customer", "expected"),
+    [
+        (60, "ada", ("ada", "second", [])),
+        (60, "", ("bob", "second", [])),
+        (None, "ada", ("ada", "first", ["second"])),
+        (None, "", ("", "first", ["second"])),
+    ],
+)
+def test_a_refund_has_the_reference_that_was_paid(shop, run, hold_seconds, customer, expected):
+    """A hold that was replaced unpaid has no payment."""
+    shop.place_order({"show": 1}, customer, hold_seconds, reference="first")
+    shop.place_order({"show": 1}, customer, hold_seconds, replaces=1)
+    shop.place_order({"show": 2}, "bob", replaces=2, reference="second")
+    assert payments(run("cancel-item show --yes --json")) == [(*expected, 6000)]
+
+
+def test_the_payers_cost_no_requests(shop, run, monkeypatch):
+    """The list of the item's orders has them."""
+    for number in range(3):
+        paid = shop.place_order({"show": 1}, "ada", reference=f"pay-{number}")
+        shop.cancel(shop.place_order({"show": 1}, "eve", replaces=paid.number).number)
+    paths, get = [], shop.get
+    monkeypatch.setattr(shop, "get", lambda path, *rest: paths.append(path) or get(path, *rest))
+    assert len(run("cancel-item show --dry-run --json")["refunds"]) == 3
+    assert sum(each.startswith("/v1/orders") for each in paths) == 1 + 3  # a history per refund
+
+
 def test_an_exchange_for_a_cheaper_named_item_is_a_refund(shop, run):
     """The number of units stays the same."""
     shop.place_order({"cap": 2}, replaces=shop.place_order({"show": 2}).number)
