@@ -29,7 +29,7 @@ from emporium.core.contracts.rules.shop_limits import (
     MAX_HOLD_SECONDS,
     MAX_LINES,
 )
-from emporium.core.contracts.rules.text import PATTERN, RULE
+from emporium.core.contracts.rules.text import NO_TEXT, PATTERN, RULE
 from emporium.core.http.web import web
 from emporium.core.http.web.validation import Parameter, string
 from emporium.core.net.faults import MAXIMUM_DELAY_MS
@@ -50,6 +50,9 @@ READING_MS: Final = 4_000
 LONGEST_READING_MS: Final = 60_000
 ITEM_PATTERN: Final = f"^{ITEM_ID.pattern}$"
 REQUEST_ID_PATTERN: Final = f"^{web.ID_FORM.pattern}$"
+_SPACES: Final = r" \xa0\u1680\u2000-\u200b\u202f\u205f\u3000\ufeff"
+# Only new requests are held to this pattern, because stored titles may be blank.
+_TITLE_PATTERN: Final = f"^[{_SPACES}]*[^{_SPACES}{NO_TEXT}][^{NO_TEXT}]*$"
 _ITEM_RULE: Final = (
     "must be 1 to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit"
 )
@@ -62,7 +65,7 @@ TopicName = Annotated[
 ]
 Title = Annotated[
     str,
-    string(PATTERN, f"must be 1 to {LONGEST_TITLE} characters, {RULE}"),
+    string(_TITLE_PATTERN, f"must be 1 to {LONGEST_TITLE} characters, not only spaces, {RULE}"),
     Meta(min_length=1, max_length=LONGEST_TITLE),
 ]
 ShortText = Annotated[

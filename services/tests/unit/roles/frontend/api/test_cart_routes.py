@@ -62,6 +62,10 @@ def unused():
         ("PATCH items/1", {"limit_per_customer": -1}, "limit_per_customer", "0"),
         ("PATCH items/1", {"capacity": "5"}, "capacity", "remove"),
         ("PATCH items/1", {"title": ""}, "title", "500"),
+        ("PATCH items/1", {"title": "  "}, "title", "spaces"),
+        ("PATCH items", {"items": [{"item": "a", "title": "\u3000"}]}, "items[0].title", "spaces"),
+        ("POST items", ITEM | {"title": " \xa0\u200b"}, "title", "spaces"),
+        ("POST item-preview", {"create": [ITEM | {"title": " "}]}, "items[0].title", "spaces"),
     ],
 )
 def test_an_invalid_cart_or_item_returns_400_with_the_field_and_reaches_no_replica(
