@@ -3,7 +3,7 @@
 //
 // The token is in the storage of each tab, so it ends with the last tab. Tabs pass it to each other.
 
-import { call, credentials, having, storageName } from "./api.js";
+import { call, credentials, having, newKey, storageName } from "./api.js";
 import { emit, model, on } from "./model.js";
 
 const CART_LEVEL = 3;
@@ -13,7 +13,8 @@ const SESSION = storageName("session");
 const SIGN_OUTS = storageName("sign-outs");
 const tabs = new BroadcastChannel(SESSION);
 
-let session = null; // {token, scope, name, signOuts}
+let session = null; // {id, token, scope, name, signOuts}
+let revoked = null; // the name of the token whose rejection ended the last session
 
 /** A count that all tabs share, so that a tab which has missed a sign-out learns of it. */
 function signOuts(added = 0) {
@@ -26,7 +27,8 @@ function signOuts(added = 0) {
   }
 }
 
-function keep(next) {
+function keep(next, rejected = null) {
+  revoked = rejected;
   session = next?.signOuts >= signOuts() ? next : null;
   try {
     sessionStorage.setItem(SESSION, JSON.stringify(session));
@@ -41,15 +43,15 @@ try {
 } catch (error) {
   // The token must be entered again after a reload.
 }
-addEventListener("pageshow", ({ persisted }) => persisted && keep(session));
+addEventListener("pageshow", ({ persisted }) => persisted && keep(session, revoked));
 
-function share(next) {
-  keep(next);
-  tabs.postMessage({ session });
+function share(next, rejected) {
+  keep(next, rejected);
+  tabs.postMessage({ session, revoked });
 }
 
 tabs.addEventListener("message", ({ data }) => {
-  if (data !== "ask") keep(data.session);
+  if (data !== "ask") keep(data.session, data.revoked);
   else if (session) tabs.postMessage({ session });
 });
 if (!session) tabs.postMessage("ask");
@@ -59,13 +61,14 @@ const includes = (scope) => SCOPES.indexOf(session?.scope) >= SCOPES.indexOf(sco
 /** Resolves to the token's scope, or to null if it is not valid. A weaker token replaces none. */
 export async function signIn(token) {
   const { token: scope, name = scope } = await call("v1/access", having("token"), { token });
-  if (scope && (scope === session?.scope || !includes(scope))) share({ token, scope, name, signOuts: signOuts() });
+  if (scope && (scope === session?.scope || !includes(scope))) share({ id: newKey(), token, scope, name, signOuts: signOuts() });
   return scope;
 }
 
-export function signOut() {
+/** `rejected` names the token, if the store no longer accepts it. */
+export function signOut(rejected) {
   signOuts(1);
-  share(null);
+  share(null, rejected);
 }
 
 /** Whether the store is private and nobody is signed in. */
@@ -77,13 +80,16 @@ on("access", () => session && waiting.splice(0).forEach((resolve) => resolve()))
 credentials.token = () => (model.private ? session?.token : undefined);
 credentials.renew = async (rejected) => {
   model.private = true;
-  if (rejected && rejected === session?.token) signOut();
+  if (rejected && rejected === session?.token) signOut(signedInAs());
   if (session) return;
   emit("access");
   await new Promise((resolve) => waiting.push(resolve));
 };
 
 export const signedInAs = () => session?.name ?? session?.scope;
+/** Tells one sign-in from another, and reveals nothing about its token. */
+export const signInId = () => session?.id;
+export const revokedName = () => revoked;
 export const hasScope = (scope) => includes(scope) || model.cluster?.controls?.token === false;
 export const mayOrder = () => !model.cluster?.access?.ordering_needs_token || hasScope("sell");
 export const mayReadOrders = () => !model.cluster?.access?.orders_private || hasScope("read");
@@ -97,7 +103,7 @@ export async function withToken(scope, send) {
     if (error.problem?.status === 401) {
       error.message = token ? "The token is no longer valid." : `This requires the ${scope} token.`;
       error.state = token ? "token-invalid" : "token-required";
-      if (token && token === session?.token) signOut(); // unless it was replaced meanwhile
+      if (token && token === session?.token) signOut(signedInAs()); // unless it was replaced meanwhile
     }
     throw error;
   }

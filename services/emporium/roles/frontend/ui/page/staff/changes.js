@@ -1,11 +1,14 @@
 // Sends the staff's changes, one at a time. Each is stored with its idempotency key before it is
 // sent, and repeated until the store decides it, also after a reload or at another frontend.
 //
-// A change: {scope, method, path, body, doing, done, key, at}. `doing` and `done` are for the notice.
+// A change: {scope, method, path, body, doing, done, key, at, author}. `doing` and `done` are for the notice.
 // A confirmation or cancellation also has the `orderKey` that names its order, and a reduction has
-// the `formerTotal`. A `foreign` change came in a link, and is not sent until the staff have reviewed it.
+// the `formerTotal`. A `foreign` change came in a link.
+//
+// Only the sign-in of its `author` sends a change. Anyone else, and everyone for a foreign change, must
+// review it first, and so becomes its author.
 
-import { hasScope, withToken } from "../access.js";
+import { hasScope, signInId, signedInAs, withToken } from "../access.js";
 import { isProblem, isTransient, newKey, request, storageName, withQuery } from "../api.js";
 import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
 import { arrive, pack } from "../moving.js";
@@ -19,10 +22,13 @@ const GIVE_UP_MS = 10 * 60 * 1000; // a change must not surprise anyone long aft
 
 let pending = null;
 
+const authored = (change) => ({ ...change, foreign: false, author: { id: signInId(), name: signedInAs() } });
+const needsReview = (change) => Boolean(change) && (change.foreign || !change.author || change.author.id !== signInId());
+
 const reviewing = button("Review", async () => {
   const change = pending;
   if (!(await review(change)) || pending !== change) return;
-  keep({ ...change, foreign: false });
+  keep(authored(change));
   byId("notice").focus();
   pursue(pending, false);
 }, null);
@@ -41,8 +47,8 @@ export function notify(state, text, ...more) {
   const notice = byId("notice");
   report(notice.querySelector("p"), state, text);
   notice.querySelector("p").append(...more);
-  reviewing.hidden = !(pending?.foreign && state === "unknown");
-  write(notice.querySelector("button.quiet"), pending ? (pending.foreign ? "Discard" : "Stop retrying") : "Dismiss");
+  reviewing.hidden = !(needsReview(pending) && state === "unknown");
+  write(notice.querySelector("button.quiet"), pending ? (needsReview(pending) ? "Discard" : "Stop retrying") : "Dismiss");
 }
 
 export const isPending = () => Boolean(pending);
@@ -60,14 +66,15 @@ function giveUp() {
   notify("unknown", `${doing}: the outcome is unknown. Check whether it took effect before you repeat it.`);
 }
 
-/** Whether a problem settles the change. Others concern one attempt, and an earlier one may have
- * succeeded. A confirmation or cancellation is settled by the order's state instead of its key. */
+/** Whether a problem settles the change, as every rejection of its first attempt does. Others concern one
+ * attempt, and an earlier one may have succeeded. A confirmation or cancellation is settled by the order's
+ * state instead of its key. */
 function isFinal(error, { key, orderKey }, isFirst) {
   const { status, request_id: named } = error.problem ?? {};
-  if (isTransient(error) || status === 401) return false;
-  if (status === 403) return isFirst;
+  if (isTransient(error)) return false;
+  if (status === 401 || status === 403) return isFirst;
   if (named) return named === key;
-  return Boolean(orderKey) || status === 400 || status === 413 || isProblem(error, "feature-not-enabled");
+  return isFirst || Boolean(orderKey) || status === 400 || status === 413 || isProblem(error, "feature-not-enabled");
 }
 
 function send({ scope, method, path, body, key, orderKey }) {
@@ -85,7 +92,7 @@ async function pursue(change, isFirst) {
   for (let first = isFirst; pending === change; first = false) {
     if (Date.now() - change.at > GIVE_UP_MS) giveUp();
     else if (!hasScope(change.scope)) notify("retrying", `${change.doing}… Sign in to continue.`);
-    else if (change.foreign) notify("unknown", `${change.doing} was interrupted.`);
+    else if (needsReview(change)) notify("unknown", `${change.doing} was interrupted.`);
     else {
       try {
         const reply = await send(change);
@@ -97,7 +104,7 @@ async function pursue(change, isFirst) {
         if (pending !== change) break;
         if (isFinal(error, change, first)) {
           const outcome = settle({ problem: error.problem });
-          notify("rejected", `${change.doing} failed. ${explain(error.problem)}`);
+          notify("rejected", `${change.doing} failed. ${error.state ? error.message : explain(error.problem)}`);
           return outcome;
         }
         notify("retrying", `${change.doing}… ${capitalized(error.message)}. Retrying; it cannot be applied twice.`);
@@ -111,7 +118,7 @@ async function pursue(change, isFirst) {
 /** Resolves to {data} or {problem}, or to {} if the outcome stays unknown. */
 export function submit(change) {
   if (!isIdle()) return Promise.resolve({});
-  keep({ ...change, key: newKey(), at: Date.now() });
+  keep(authored({ ...change, key: newKey(), at: Date.now() }));
   return pursue(pending, true);
 }
 

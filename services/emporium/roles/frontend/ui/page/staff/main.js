@@ -1,6 +1,6 @@
 // Starts the staff's pages, and shows the one that the URL names.
 
-import { hasScope, isLocked } from "../access.js";
+import { hasScope, isLocked, revokedName } from "../access.js";
 import { startBar } from "../bar.js";
 import { follow, watch } from "../connection.js";
 import { byId, make, set } from "../dom.js";
@@ -21,7 +21,16 @@ const PAGES = { sale: salePage, items: itemsPage, item: itemPage, orders: orders
 function signInPage() {
   const help = "Ask the store's operator for it. “emporium up” writes it to the file manage-token in its data directory.";
   const form = tokenForm("read", "Manage token");
-  return [make("div", { class: "card gate" }, heading("Sign in"), form, make("p", { class: "soft" }, help))];
+  const revoked = `The token “${revokedName()}” has been revoked or replaced, so you were signed out. Sign in with a valid token.`;
+  const reason = revokedName() ? make("p", { class: "warning", role: "alert", "data-access": "revoked" }, revoked) : "";
+  return [make("div", { class: "card gate" }, heading("Sign in"), reason, form, make("p", { class: "soft" }, help))];
+}
+
+/** Says why a view has no controls. */
+function accessNote(view) {
+  const note = (scope, text) => [make("p", { class: "warning", "data-access": scope }, `${text} To do so, sign out, and sign in with a manage token.`)];
+  if (!hasScope("sell")) return note("read", "A read token cannot change items or orders.");
+  return !hasScope("manage") && view.startsWith("item") ? note("sell", "A sell token cannot change items.") : [];
 }
 
 const canShow = () => model.cluster || isLocked();
@@ -37,7 +46,7 @@ function show({ keepNotice = false } = {}) {
   if (!isFirst && !keepNotice) clearNotice();
   shown.abort();
   shown = new AbortController();
-  main.replaceChildren(...(hasScope("read") ? PAGES[view](state, shown.signal) : signInPage()));
+  main.replaceChildren(...(hasScope("read") ? [...accessNote(view), ...PAGES[view](state, shown.signal)] : signInPage()));
   for (const link of document.querySelectorAll("#bar nav a")) {
     set(link, "aria-current", link.search.startsWith(`?view=${view}`) && "page");
   }

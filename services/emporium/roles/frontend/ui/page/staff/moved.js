@@ -1,5 +1,5 @@
-// A change that arrives in a link, as it does from a failed frontend. Anyone can write such a link,
-// so only its request is kept, and the staff review all of it before it is sent.
+// A change that arrives in a link, as it does from a failed frontend, and the review of an interrupted change.
+// Anyone can write such a link, so only its request is kept, and the staff review all of it before it is sent.
 
 import { askFirst } from "../confirm.js";
 import { capitalized, make } from "../dom.js";
@@ -43,9 +43,11 @@ function rowsOf(body) {
 }
 
 /** Resolves to whether the change is to be sent. */
-export function review({ doing, body }) {
+export function review({ doing, body, foreign, author }) {
+  const linked = "Continue only if you made this change yourself, just before a frontend failed. A link from someone else can also bring you here.";
+  const inherited = `This change is from an earlier sign-in${author?.name ? `, as “${author.name}”` : ""}. If you continue, it is sent under your name.`;
   const content = [
-    warning("Continue only if you made this change yourself, just before a frontend failed. A link from someone else can also bring you here."),
+    warning(foreign ? linked : inherited),
     make("dl", { class: "changes" }, ...rowsOf(body)),
     paragraph("If it has already taken effect, it is not applied again."),
   ];
