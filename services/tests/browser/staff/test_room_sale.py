@@ -59,6 +59,13 @@ def filter_orders(page: Any, title: str, item: str) -> None:
     page.wait_for_function("title => document.querySelector('#item').value === title", arg=title)
 
 
+def open_tickets(page: Any, *items: str) -> None:
+    """Press a room's Open sale, and select these ticket types."""
+    click(page, "Open sale")
+    for item in items:
+        page.check(f'dialog [name="open-{item}"]')
+
+
 def on_sale(store: RunningStore, *items: str) -> list[bool]:
     """Whether each item is switched on."""
     return [store.get(f"v1/items/{each}")["on_sale"] for each in items]
@@ -103,12 +110,12 @@ def test_two_days_and_a_pass_need_no_id(
             agree(page)
             ids[title] = shown_id(page)
         visit(page, sat)
-        click(page, "Open sale")
-        says(page, "dialog .waiting", sun)
+        open_tickets(page, ids[day])
+        says(page, "dialog:has(button:enabled:not(.quiet)) .hint", sun)
         look("open")
         agree(page)
         visit(page, sun)
-        click(page, "Open sale")
+        open_tickets(page, ids[both])
         agree(page)
         assert on_sale(store, *ids.values()) == [False, False, True, True]
         visit(page, sat)
@@ -169,8 +176,10 @@ def test_a_room_closes_every_type_and_keeps_their_times(
         click(page, "Close direct sale")
         agree(page)
         click(page, "Open sale")
+        page.click(".ticket-choice button")  # all but the ended one
         agree(page)
-    assert on_sale(store, "tent", "late", "extra") == [False, True, True]
+    assert all(on_sale(store, "late", "extra", *rows))
+    assert on_sale(store, "tent") == [False]
     assert store.get("v1/items/early")["sale_ends_at"] == PAST
     assert store.get("v1/items/late")["sale_starts_at"] == FUTURE
 
@@ -191,14 +200,14 @@ def test_a_pass_opens_with_the_last_of_its_rooms(browser: Browser, store: Runnin
     both = {"item": "both", "price": 1, "uses": {"first-day": 1, "second-day": 1}, "on_sale": False}
     store.write("POST", "v1/items", both)
     with signed_in(browser, store, "view=item&id=first-day") as page:
-        click(page, "Open sale")
-        says(page, "dialog .waiting", "second-day")
+        open_tickets(page, "first")
+        says(page, "dialog .hint", "second-day")
         agree(page)
         assert on_sale(store, "first", "second", "both") == [True, False, False]
-        click(page, "Open sale")  # only the pass is left, so it is offered with a warning
+        open_tickets(page, "both")
         says(page, "dialog .waiting.warning", "second-day")
         page.goto(f"{store.address}?view=item&id=second-day")
-        click(page, "Open sale")
+        open_tickets(page, "second", "both")
         agree(page)
         assert on_sale(store, "first", "second", "both") == [True, True, True]
         page.goto(f"{store.address}?view=items&q=second")

@@ -16,7 +16,7 @@ import { LIVE_MS, keepLoaded } from "./loading.js";
 import { field } from "./parts.js";
 
 /** Resolves to the `change` that was on display when the user agreed, if any, its `state` and its `problem`. */
-async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs = [], options = [] }, state) {
+async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs = [], options = [], isChoice }, state) {
   const news = make("p", { class: "warning", role: "alert" });
   const reviewed = make("input", { type: "checkbox", name: "reviewed" }); // stops a click that was already on its way
   const again = make("div", { hidden: "" }, field("I have seen this change, and want to continue", reviewed));
@@ -46,10 +46,12 @@ async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs =
     patch(content, ...(shown.content ?? []).filter(Boolean));
     body.hidden = agree.hidden = news.hidden = Boolean(shown.obstacle);
     agree.disabled = !shown.change;
+    write(decline, shown.obstacle ? "Close" : no); // `no` may promise to keep what is gone
     if (toggles) ((!body.hidden && inputs[0]?.querySelector("input")) || decline).focus();
   };
   const input = ({ target }) => {
     if (target === reviewed) return;
+    if (isChoice) known = null;
     withdraw();
     show().catch(refresh);
   };
@@ -82,7 +84,8 @@ async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs =
 }
 
 /** Asks, and submits the change. `inputs` precede the plan's content and `options` follow it; both
- * keep their values when the question returns. `seen` is a state that the user already knows.
+ * keep their values when the question returns. If the dialog `isChoice`, its inputs state their risks, so
+ * only the risks that arise later need a second look. `seen` is a state that the user already knows.
  * Resolves as `submit` does, or to at most the plan's {problem} after a no. */
 export async function decide(description, seen = null) {
   const view = location.search;

@@ -1,5 +1,4 @@
-// Creates, edits, restocks and resizes items, and opens and closes their sales. Each asks first, with
-// the store's preview.
+// Creates, edits, restocks and resizes items. Each asks first, with the store's preview.
 
 import { capacitiesEnabled } from "../access.js";
 import { pathTo } from "../api.js";
@@ -9,20 +8,16 @@ import { decide } from "./dialog.js";
 import { MAX_STOCK, makeFields } from "./item-fields.js";
 import { readEntries } from "./loading.js";
 import { idFinder } from "./new-id.js";
-import { field, integerInput, paragraph, quoted, warning } from "./parts.js";
+import { field, integerInput, paragraph, quoted } from "./parts.js";
 import { preview } from "./preview.js";
-import { isAfter, isBefore, isCurrent } from "./stock.js";
-import { MAX_TYPES, TOO_MANY, closedRooms, otherRooms, readEvent, typesIn, typesToClose, typesToOpen } from "./ticket-types.js";
 
 const MAX_RESTOCK = 1000000;
 const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
-const LATE_PAYMENTS =
-  "Open holds can still be paid. A payment that arrives after its hold has expired gets no tickets, so it needs a refund.";
 
-const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
+export const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plural(items.length, "item"));
 const sizeInput = (name) => integerInput({ name, required: "", min: 0, max: MAX_STOCK });
 
-function newsOf(before, now, entries) {
+export function newsOf(before, now, entries) {
   if (before.revision === now.revision) return "";
   const titleOf = (id) => entries.find((each) => each.item.item === id)?.item.title ?? id;
   const [old, item] = [before.item, now.item];
@@ -33,7 +28,7 @@ function newsOf(before, now, entries) {
 }
 
 /** Its state lists the entries of `items`, and then those that they use now or under `uses`. */
-const subjectOf = (items, uses) => ({
+export const subjectOf = (items, uses) => ({
   read: () => readEntries([...items.map(({ item }) => item), ...Object.keys(uses ?? {})]),
   news: (before, now) => items.map((_, place) => newsOf(before[place], now[place], now)).filter(Boolean).join(" "),
 });
@@ -41,7 +36,7 @@ const subjectOf = (items, uses) => ({
 /** What a change sends to remove a value, which is null in the form. */
 const REMOVALS = { uses: {}, limit_per_customer: 0, capacity: "", sale_starts_at: "", sale_ends_at: "" };
 const withRemovals = (fields) => Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, value ?? REMOVALS[name]]));
-const editOf = (entry, fields) => ({ item: entry.item.item, ...withRemovals(fields), if_revision: entry.revision ?? undefined });
+export const editOf = (entry, fields) => ({ item: entry.item.item, ...withRemovals(fields), if_revision: entry.revision ?? undefined });
 
 function requestOf({ create, change }) {
   if (create) return { method: "POST", path: "v1/items", body: create[0] };
@@ -51,81 +46,22 @@ function requestOf({ create, change }) {
 }
 
 /** The dialog of every action. `propose(entries)` takes the subject's state, and returns the `create` or
- * `change` to preview and write with the notice's `doing` and `done`, or an `obstacle`. It may add `notes`,
- * and names the `entered` fields of a new item. */
-function decideAbout(subject, propose, description) {
+ * `change` to preview and write with the notice's `doing` and `done`, or an `obstacle`, or a `prompt` for
+ * missing input. It may add `notes` and `risks`, and names the `entered` fields of a new item. */
+export function decideAbout(subject, propose, description) {
   const controls = [...(description.inputs ?? []), ...(description.options ?? [])];
   const plan = async (entries) => {
-    const { obstacle, doing, done, notes = [], entered, ...proposal } = propose(entries);
+    const { obstacle, prompt, doing, done, notes = [], risks: noted = [], entered, ...proposal } = propose(entries);
     if (obstacle) return { obstacle };
+    if (prompt) return { content: [paragraph(prompt)] };
     const invalid = controls.map((each) => each.querySelector("input:invalid")).find(Boolean);
     if (invalid) return { content: [paragraph(`${invalid.labels[0].textContent}: ${invalid.validationMessage}`)] };
     const { content, risks, isEmpty, problem } = await preview(proposal, entries, entered);
     if (problem) return { content, problem };
-    if (isEmpty && !description.inputs) return { obstacle: "This change has already been made." };
-    return { content: [...notes, ...content], risks, change: () => ({ scope: "manage", ...requestOf(proposal), doing, done }) };
+    if (isEmpty) return description.inputs ? { content: [paragraph("Nothing has changed.")] } : { obstacle: "This change has already been made." };
+    return { content: [...notes, ...content], risks: [...noted, ...risks], change: () => ({ scope: "manage", ...requestOf(proposal), doing, done }) };
   };
   return decide({ ...description, subject, plan });
-}
-
-/** Asks to apply `valuesOf(item)` to each of the `items`. */
-function switchSale(items, valuesOf, [yes, doing, done], ...options) {
-  const sale = `the sale of ${nameOf(items)}`;
-  const edit = (entry) => editOf(entry, valuesOf(entry.item));
-  const propose = (entries) => ({ change: entries.slice(0, items.length).map(edit), doing: `${doing} ${sale}`, done: `${done} ${sale}.` });
-  return decideAbout(subjectOf(items), propose, { question: `${yes} ${sale}?`, yes: `${yes} sale`, options });
-}
-
-/** Also removes the end of a sale window that would keep an item closed. */
-const opened = (item) => ({ on_sale: true, ...(isBefore(item) && { sale_starts_at: null }), ...(isAfter(item) && { sale_ends_at: null }) });
-const unsavedNotes = (unsaved) => (unsaved.length ? [warning(`You have unsaved changes: ${unsaved.join(", ")}. The sale opens without them.`)] : []);
-const [OPEN, CLOSE] = [["Open", "Opening", "Opened"], ["Close", "Closing", "Closed"]];
-
-/** `unsaved` lists the labels of the form's changed fields. */
-export const openSale = (items, unsaved = []) => switchSale(items, opened, OPEN, ...unsavedNotes(unsaved));
-export const closeSale = (items) => switchSale(items, () => ({ on_sale: false }), CLOSE, paragraph(LATE_PAYMENTS));
-
-/** Asks to change the sale of a room's ticket types, which it keeps reading, so that it misses no new one.
- * `choose(types, room)` returns the `chosen` entries, their `valuesOf(item)`, and `notes`. */
-function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
-  const id = room.item;
-  const sale = `the ticket sale of ${quoted(room)}`;
-  const news = (before, now) => {
-    const earlier = new Map(typesIn(before, id).map((each) => [each.item.item, each]));
-    const about = (each) => (earlier.has(each.item.item) ? newsOf(earlier.get(each.item.item), each, now) : `${quoted(each.item)} has just been added.`);
-    return typesIn(now, id).map(about).filter(Boolean).join(" ");
-  };
-  const propose = (entries) => {
-    const types = typesIn(entries, id);
-    if (types.length > MAX_TYPES) return { obstacle: TOO_MANY };
-    const { chosen, valuesOf, notes } = choose(types, entries.find(({ item }) => item.item === id)?.item);
-    if (!chosen.length) return { obstacle: "This change has already been made." };
-    const passes = otherRooms(id, chosen);
-    const elsewhere = passes.length && make("p", { class: "elsewhere" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
-    const change = chosen.map((entry) => editOf(entry, valuesOf(entry.item)));
-    return { change, notes: [...notes, elsewhere], doing: `${doing} ${sale}`, done: `${done} ${sale}.` };
-  };
-  return decideAbout({ read: () => readEvent(id, signal), news }, propose, { question: `${yes} ${sale}?`, yes: `${yes} sale`, options });
-}
-
-export function openTickets(room, signal, unsaved) {
-  const choose = (types) => {
-    const { opens, waiting, keepsTimes } = typesToOpen(types);
-    const waits = keepsTimes && types.some(({ item }) => isBefore(item) || isAfter(item));
-    const note = waits && paragraph("Ticket types whose sale has ended or starts later keep their times.");
-    const [left, risked] = [closedRooms(waiting, false), closedRooms(opens, true)];
-    const notes = [risked && make("p", { class: "waiting warning" }, risked), left && make("p", { class: "waiting" }, left), note];
-    return { chosen: opens, valuesOf: keepsTimes ? () => ({ on_sale: true }) : opened, notes };
-  };
-  return switchTickets(room, signal, choose, OPEN, ...unsavedNotes(unsaved));
-}
-
-export function closeTickets(room, signal) {
-  const choose = (types, now) => {
-    const note = now && isCurrent(now) && warning(`${quoted(now)} itself stays on sale. To stop that too, choose “Close direct sale”.`);
-    return { chosen: typesToClose(types), valuesOf: () => ({ on_sale: false }), notes: [note] };
-  };
-  return switchTickets(room, signal, choose, CLOSE, paragraph(LATE_PAYMENTS));
 }
 
 function restockProblem(stock, units) {
@@ -155,7 +91,8 @@ export function setCapacity(item) {
   const [size, remove] = [sizeInput("capacity"), make("input", { type: "checkbox", name: "remove" })];
   const [noun, removed] = item.uses ? ["own limit", NO_OWN_LIMIT] : ["capacity", null];
   const propose = ([entry]) => {
-    set(size, "value", hasOwnLimit(entry.item) && suggestedCapacity(entry)); // has no effect once the user has typed
+    // The field follows the store, except while it differs from what it was last given.
+    if (size.value === size.defaultValue) size.value = size.defaultValue = (hasOwnLimit(entry.item) ? suggestedCapacity(entry) : null) ?? "";
     size.disabled = remove.checked;
     const change = [editOf(entry, { capacity: remove.checked ? removed : Number(size.value) })];
     return { change, doing: `Changing the ${noun} of ${name}`, done: `Changed the ${noun} of ${name}.` };

@@ -6,12 +6,13 @@ import { money } from "../money.js";
 import { UNCHECKED, capacityOf, hasCapacity, hasOwnLimit, isChecked, shortfall } from "./capacity.js";
 import { commandHint } from "./command.js";
 import { inBatches } from "./guests.js";
-import { closeSale, closeTickets, createItem, openSale, openTickets, restock, saveChanges, setCapacity } from "./item-actions.js";
+import { createItem, restock, saveChanges, setCapacity } from "./item-actions.js";
 import { itemForm } from "./item-form.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { button, entitle, heading, pageHead, paragraph, tile, warning } from "./parts.js";
 import { roomReport } from "./room.js";
+import { closeSale, closeTickets, openSale, openTickets } from "./sale-actions.js";
 import { badges, isCurrent, isOpen, orDash } from "./stock.js";
 import { typesToClose, typesToOpen } from "./ticket-types.js";
 
@@ -49,7 +50,7 @@ export function itemPage({ id }, signal) {
   const [title, facts, figures] = [heading("Item"), make("p"), make("dl", { class: "tiles" })];
   const form = itemForm(false, signal, (body) => saveChanges(item, body));
   const closesItself = () => (runsEvent(item, room.types()) ? isCurrent(item) : isOpen(item));
-  const toggle = button("", () => (closesItself() ? closeSale([item]) : openSale([item], form.unsaved())));
+  const toggle = button("", () => (closesItself() ? closeSale([item]) : openSale([item], signal, form.unsaved())));
   const [opening, closing] = [button("Open sale", () => openTickets(item, signal, form.unsaved())), button("Close sale", () => closeTickets(item, signal))];
   const [sizing, restocking] = [button("", () => setCapacity(item)), button("Restock", () => restock(item))];
   const seats = make("div", { class: "stack" });
@@ -63,7 +64,7 @@ export function itemPage({ id }, signal) {
     const focused = [toggle, opening, closing].find((each) => each === document.activeElement);
     write(toggle, `${closesItself() ? "Close" : "Open"} ${isEvent ? "direct " : ""}sale`);
     toggle.hidden = (item.is_room && !types) || (isEvent && !item.price && !isCurrent(item));
-    opening.hidden = !isEvent || !typesToOpen(types ?? []).opens.length;
+    opening.hidden = !isEvent || !typesToOpen(types ?? []).length;
     closing.hidden = !isEvent || !typesToClose(types ?? []).length;
     if (focused?.hidden) [opening, closing, title].find((each) => !each.hidden).focus();
     form.follow(item, isEvent);

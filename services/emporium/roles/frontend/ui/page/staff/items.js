@@ -6,10 +6,10 @@ import { findItems } from "../search.js";
 import { UNCHECKED, isChecked } from "./capacity.js";
 import { commandHint } from "./command.js";
 import { itemExport } from "./export.js";
-import { closeSale, openSale } from "./item-actions.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { button, empty, heading, pageHead, paragraph, searchForm, warning } from "./parts.js";
+import { closeSale, openSale } from "./sale-actions.js";
 import { analysed, stockTable } from "./stock.js";
 
 function nothing(text) {
@@ -39,7 +39,7 @@ export function itemsPage({ q = "", after }, signal) {
   };
   const withSelected = (act) => async () => {
     const items = entries.map(({ item }) => item).filter(({ item }) => selected.has(item));
-    if (items.length && (await act(items)).data) selected.clear();
+    if (items.length && (await act(items, signal)).data) selected.clear();
     show();
   };
   const bulk = make("div", { class: "buttons bulk", hidden: "" }, chosen, button("Open sale", withSelected(openSale)), button("Close sale", withSelected(closeSale)));

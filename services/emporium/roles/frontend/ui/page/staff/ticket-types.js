@@ -5,7 +5,7 @@ import { unitsIn } from "./capacity.js";
 import { inBatches } from "./guests.js";
 import { readEntries } from "./loading.js";
 import { quoted, someOf } from "./parts.js";
-import { isAfter, isBefore, isCurrent } from "./stock.js";
+import { isCurrent, isOpen } from "./stock.js";
 
 export const MAX_TYPES = 500;
 export const TOO_MANY = `This room has more than ${MAX_TYPES} ticket types. To open or close them all, download the items, edit the file and import it.`;
@@ -27,23 +27,29 @@ function roomsOf({ uses }, entries) {
   return used.filter((each) => each.is_room);
 }
 
-/** The entries of the room's ticket types, of which it reads one more than `MAX_TYPES`, and of what they use.
- * Each also has its `rooms`, and a closed pass has the closed ones that it `awaits`, which may have been called off. */
-export async function readEvent(room, signal) {
-  const entries = new Map();
-  for (const batch of inBatches((await findTypes(room, signal)).map(({ item }) => item))) {
-    for (const entry of await readEntries(batch)) entries.set(entry.item.item, entry);
-  }
-  const closed = new Map([[room, false]]);
-  for (const entry of entries.values()) {
-    entry.rooms = roomsOf(entry.item, entries);
+/** Gives each entry its `rooms`, and a closed ticket those that it `awaits`. No ticket is on sale or scheduled
+ * for them, so they may have been called off. The room `opening` is never among those. */
+export async function withRooms(entries, signal, opening) {
+  const byItem = new Map(entries.map((entry) => [entry.item.item, entry]));
+  const closed = new Map([[opening, false]]);
+  for (const entry of entries) {
+    entry.rooms = roomsOf(entry.item, byItem);
     const others = isCurrent(entry.item) ? [] : entry.rooms;
     for (const { item } of others) {
       if (!closed.has(item)) closed.set(item, !(await findTypes(item, signal)).some(isCurrent));
     }
     entry.awaits = others.filter(({ item }) => closed.get(item));
   }
-  return [...entries.values()];
+  return entries;
+}
+
+/** The entries of the room's ticket types, of which it reads one more than `MAX_TYPES`, and of what they use. */
+export async function readEvent(room, signal) {
+  const entries = new Map();
+  for (const batch of inBatches((await findTypes(room, signal)).map(({ item }) => item))) {
+    for (const entry of await readEntries(batch)) entries.set(entry.item.item, entry);
+  }
+  return withRooms([...entries.values()], signal, room);
 }
 
 export const typesIn = (entries, room) => entries.filter(({ item }) => unitsIn(item.uses, room));
@@ -65,31 +71,11 @@ export function otherRooms(id, types) {
   return others.map(({ room, passes, one }) => `${passes} also ${one ? "admits" : "admit"} to ${room}.`);
 }
 
-/** Names the closed rooms of these passes, and says that they stay closed or, if they are `opening`, what that does. */
-export function closedRooms(types, opening) {
-  const sentence = ({ room, passes, one }) => {
-    const effect = opening ? "would sell its seats" : `${one ? "stays" : "stay"} closed`;
-    return `Nothing is on sale for ${room}. ${passes} ${effect}.`;
-  };
+/** A sentence for each closed room whose seats these tickets would sell. */
+export function closedRooms(types) {
   const closed = byRoom(types, ({ awaits }) => awaits);
-  return closed.map(sentence).join(" ");
+  return closed.map(({ room, passes }) => `No ticket is on sale for ${room}. ${passes} would sell its seats.`);
 }
 
 export const typesToClose = (types) => types.filter(({ item }) => isCurrent(item));
-
-/** The ticket types that Open sale could open. It `keepsTimes`, so that an early bird stays ended and a late one
- * scheduled, unless nothing would be on sale then. */
-function closedTypes(types) {
-  const unended = types.filter(({ item }) => !isAfter(item));
-  const keepsTimes = unended.some(({ item }) => !isBefore(item));
-  if (keepsTimes) return { opens: unended.filter(({ item }) => !item.on_sale), keepsTimes };
-  return { opens: unended.length ? unended : types, keepsTimes };
-}
-
-/** Like `closedTypes`, but passes for a closed room are `waiting`, unless there is nothing else to open. */
-export function typesToOpen(types) {
-  const { opens, keepsTimes } = closedTypes(types);
-  const ready = opens.filter(({ awaits }) => !awaits.length);
-  if (!ready.length) return { opens, waiting: [], keepsTimes };
-  return { opens: ready, waiting: opens.filter(({ awaits }) => awaits.length), keepsTimes };
-}
+export const typesToOpen = (types) => types.filter(({ item }) => !isOpen(item));
