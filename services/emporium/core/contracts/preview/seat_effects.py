@@ -102,9 +102,10 @@ def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
 def overfull(name: str, capacity: int, occupied: int, *, has_uses: bool = False) -> str:
     """The warning about a room or a ticket type whose orders exceed its capacity."""
     size = "own limit" if has_uses else "capacity"
+    remedy = ", or that limit is raised or removed" if has_uses else " or moved"
     return (
         f"{name} is overfull by {occupied - capacity:,} ({size} {capacity:,}, occupied"
-        f" {occupied:,}); it sells nothing until enough orders are cancelled or moved"
+        f" {occupied:,}); it sells nothing until enough orders are cancelled{remedy}"
     )
 
 

@@ -31,6 +31,9 @@ export function suggestedCapacity(entry) {
 export function shortfall(room) {
   const { uncounted_units: units, stock, title, capacity, occupied } = room;
   if (!units) return "";
+  if (hasCapacity(room) && room.uses) {
+    return `“${title}” exceeds its own limit by ${count(units)}: ${count(occupied)} sold or held, with a limit of ${count(capacity)}. It sells nothing until it fits. Raise or remove the limit with “Set own limit”, or cancel orders.`;
+  }
   if (hasCapacity(room)) {
     return `“${title}” is overfull by ${count(units)}: ${count(occupied)} occupied, with a capacity of ${count(capacity)}. It sells nothing until it fits. Move tickets to a larger room, or cancel orders.`;
   }

@@ -16,9 +16,10 @@ export const MAX_STOCK = 1000000000;
 const TYPING_MS = 200;
 const ID = { pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxlength: 64, autocapitalize: "off", spellcheck: "false" };
 
-/** `problem(text)` says what is wrong with a text, if anything. */
+/** `problem(text)` says what is wrong with a typed text, if anything. A stored text needs no correction. */
 function simple(label, input, hint, { problem = () => "", ...conversions } = {}) {
-  const check = () => input.setCustomValidity(input.value && problem(input.value));
+  let given = "";
+  const check = () => input.setCustomValidity(input.value && input.value !== given ? problem(input.value) : "");
   input.addEventListener("input", check);
   return {
     label,
@@ -26,7 +27,7 @@ function simple(label, input, hint, { problem = () => "", ...conversions } = {})
     root: field(label, input, hint),
     text: () => input.value,
     setText: (text) => {
-      input.value = text;
+      input.value = given = text;
       check();
     },
     format: (value) => String(value ?? ""),
@@ -112,7 +113,7 @@ export const makeFields = (isNew, hasUses = false) => ({
     stock: number("Stock", { name: "stock", min: 0, required: "" }, "The units available for sale."),
   }),
   capacity: hasUses ? ownLimit() : number("Capacity", { name: "capacity", min: 0, required: "" }, "The seats that its tickets share."),
-  title: simple("Title", make("input", { name: "title", required: "" })),
+  title: simple("Title", make("input", { name: "title", required: "" }), "", { problem: (text) => (text.trim() ? "" : "Enter a title that is not only spaces.") }),
   topic: simple("Topic", make("input", { name: "topic" }), "A category. The example shop sells only the topic “tickets”."),
   price: price(),
   limit_per_customer: number("Limit per customer", { name: "limit_per_customer", min: 1 }, "Empty for no limit."),

@@ -82,17 +82,22 @@ const bodyOf = ({ own_limit: capacity, ...body }) => (capacity === undefined ? b
 
 const labelsOf = (entries) => entries.map(([, { label }]) => label);
 
+/** Whether a field has the value of `text`, perhaps in another spelling, such as 12.5 for 12.50. */
+const holds = (each, text) =>
+  each.text() === text || (each.input.validity.valid && each.parse(each.text()) === each.parse(text));
+
 /** A form that passes the values of the changed fields to `save`, which resolves as `submit` does, with the
  * names of the values that the form never showed. `follow(item, isRoom)` takes in the store's current values,
  * except in fields that the user has changed. `unsaved()` lists the labels of those. */
 export function itemForm(isNew, signal, save) {
   const fields = { ...makeFields(isNew), ...(isNew && { own_limit: ownLimit() }) };
   const addingRoom = offerChoices(fields.uses, signal);
-  const stored = Object.fromEntries(Object.entries(fields).map(([name, each]) => [name, each.text()]));
+  // The text that each field was last given. While a field is edited, this does not follow the store.
+  const loaded = Object.fromEntries(Object.entries(fields).map(([name, each]) => [name, each.text()]));
   const [body, said] = [make("div"), make("p", { class: "said", role: "status" })];
   let preset = {};
   let sent = new Map(); // the texts of a save in progress, which continues on other pages
-  const isEdited = ([name, each]) => body.contains(each.root) && each.text() !== stored[name];
+  const isEdited = ([name, each]) => body.contains(each.root) && !holds(each, loaded[name]);
   const isUnsent = ([, each]) => !isPending() || sent.get(each) !== each.text();
   const edited = () => Object.entries(fields).filter(isEdited);
   const unsaved = () => labelsOf(edited().filter(isUnsent));
@@ -112,14 +117,13 @@ export function itemForm(isNew, signal, save) {
       return reject(end, `“${end.label}” must be after “${start.label}”, which is ${dateTime(start.text())}.`);
     }
     sent = new Map(changed.map(([, each]) => [each, each.text()]));
-    const hasUses = [stored.uses, fields.uses.text()].some(fields.uses.parse) && body.contains(fields.uses.root);
+    const hasUses = [loaded.uses, fields.uses.text()].some(fields.uses.parse) && body.contains(fields.uses.root);
     const values = Object.fromEntries(changed.map(([name, each]) => [name, each.parse(each.text())]));
     const unseen = Object.keys(preset ?? {}).filter((name) => !body.contains(fields[name].root));
     const { data, problem } = await save(bodyOf({ ...preset, ...values }), unseen);
     for (const [name, each] of data ? changed : []) {
-      if (each.text() !== sent.get(each)) continue;
-      stored[name] = each.format((data.items?.[0] ?? data)[name]);
-      each.setText(stored[name]);
+      loaded[name] = each.format((data.items?.[0] ?? data)[name]);
+      if (each.text() === sent.get(each)) each.setText(loaded[name]);
     }
     sent.clear();
     if (problem) reject(fields[fieldOf(problem)], explain(problem, hasUses));
@@ -127,9 +131,9 @@ export function itemForm(isNew, signal, save) {
   const saving = make("button", {}, isNew ? "Create item" : "Save changes");
   const footer = make("footer", {}, said, hasScope("manage") ? saving : "Editing requires the manage token.");
   const take = (name, value) => {
-    const text = fields[name].format(value);
-    if (text !== stored[name] && fields[name].text() === stored[name]) fields[name].setText(text);
-    stored[name] = text;
+    const [each, text] = [fields[name], fields[name].format(value)];
+    if (text !== loaded[name] && holds(each, loaded[name])) each.setText(text);
+    if (holds(each, text)) loaded[name] = text;
   };
   const show = (kind) => {
     const groupOf = ([title, about, names]) => group(title, about, ...names.map((name) => fields[name].root));
@@ -137,8 +141,10 @@ export function itemForm(isNew, signal, save) {
     preset = KINDS[kind]?.preset;
     const { room } = parameters();
     if (kind === "ticket" && room) preset = { ...preset, uses: { [room]: 1 } };
-    take("topic", preset?.topic);
-    take("uses", preset?.uses);
+    for (const name of ["topic", "uses"]) {
+      take(name, preset?.[name]);
+      loaded[name] = fields[name].format(preset?.[name]); // the preset is sent unless the field differs from it
+    }
     fields.uses.requireRoom(kind === "ticket");
     addingRoom.hidden = kind !== "ticket";
   };
