@@ -1,16 +1,17 @@
 // Sends the staff's changes, one at a time. Each is stored with its idempotency key before it is
 // sent, and repeated until the store decides it, also after a reload or at another frontend.
 //
-// A change: {scope, method, path, body, doing, done, key, at, author}. `doing` and `done` are for the notice.
+// A change: {scope, method, path, body, doing, done, key, at, author, store}. `doing` and `done` are for the notice.
 // A confirmation or cancellation also has the `orderKey` that names its order, and a reduction has
 // the `formerTotal`. A `foreign` change came in a link.
 //
 // Only the sign-in of its `author` sends a change. Anyone else, and everyone for a foreign change, must
-// review it first, and so becomes its author.
+// review it first, and so becomes its author. Each attempt names its `store`, so any other store rejects it.
 
 import { hasScope, signInId, signedInAs, withToken } from "../access.js";
 import { isProblem, isTransient, newKey, request, storageName, withQuery } from "../api.js";
 import { byId, capitalized, make, pause, report, set, write } from "../dom.js";
+import { on } from "../model.js";
 import { arrive, pack } from "../moving.js";
 import { foreignChange, review } from "./moved.js";
 import { button } from "./parts.js";
@@ -21,8 +22,11 @@ const RETRY_MS = 500;
 const GIVE_UP_MS = 10 * 60 * 1000; // a change must not surprise anyone long afterwards
 
 let pending = null;
+let storeId = null; // the last known one, because a frontend that has just started reports none
+on("cluster", ({ store }) => { storeId = store ?? storeId; });
 
-const authored = (change) => ({ ...change, foreign: false, author: { id: signInId(), name: signedInAs() } });
+const authored = (change) => ({ ...change, foreign: false, author: { id: signInId(), name: signedInAs() }, store: change.store ?? storeId });
+const isForAnotherStore = ({ store }) => Boolean(store && storeId) && store !== storeId;
 const needsReview = (change) => Boolean(change) && (change.foreign || !change.author || change.author.id !== signInId());
 
 const reviewing = button("Review", async () => {
@@ -60,10 +64,10 @@ export function isIdle() {
   return !pending;
 }
 
-function giveUp() {
+function giveUp(advice = "Check whether it took effect before you repeat it.") {
   const { doing } = pending;
   keep(null);
-  notify("unknown", `${doing}: the outcome is unknown. Check whether it took effect before you repeat it.`);
+  notify("unknown", `${doing}: the outcome is unknown. ${advice}`);
 }
 
 /** Whether a problem settles the change, as every rejection of its first attempt does. Others concern one
@@ -77,9 +81,9 @@ function isFinal(error, { key, orderKey }, isFirst) {
   return isFirst || Boolean(orderKey) || status === 400 || status === 413 || isProblem(error, "feature-not-enabled");
 }
 
-function send({ scope, method, path, body, key, orderKey }) {
+function send({ scope, method, path, body, key, orderKey, store }) {
   const isOwn = (data, { headers }) => (data.request_id ?? headers.get("Idempotency-Key")) === (orderKey ?? key);
-  return withToken(scope, (token) => request(withQuery(path, { request_id: orderKey }), isOwn, { method, body, key, token }));
+  return withToken(scope, (token) => request(withQuery(path, { request_id: orderKey }), isOwn, { method, body, key, store, token }));
 }
 
 async function pursue(change, isFirst) {
@@ -91,6 +95,7 @@ async function pursue(change, isFirst) {
   notify("pending", `${change.doing}…`);
   for (let first = isFirst; pending === change; first = false) {
     if (Date.now() - change.at > GIVE_UP_MS) giveUp();
+    else if (isForAnotherStore(change)) giveUp("Another or a restored store now runs at this address, so the change is not sent again.");
     else if (!hasScope(change.scope)) notify("retrying", `${change.doing}… Sign in to continue.`);
     else if (needsReview(change)) notify("unknown", `${change.doing} was interrupted.`);
     else {

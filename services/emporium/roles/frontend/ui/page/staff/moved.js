@@ -20,12 +20,12 @@ const ROUTES = [
 const CONDITIONS = ["if_revision", "if_state", "replaces_request_id"]; // they can only prevent a change
 
 /** The change to keep, or null if these pages cannot have made it. */
-export function foreignChange({ method, path, body, key, orderKey, at }) {
+export function foreignChange({ method, path, body, key, orderKey, at, store }) {
   const request = `${method} ${path}`;
   const [pattern, scope, ...texts] = ROUTES.find(([each]) => each.test(request)) ?? [];
   if (!pattern || !isKey(key) || !body) return null;
   const [doing, done] = texts.map((text) => request.replace(pattern, text));
-  return { scope, method, path: String(path), body, key, orderKey, doing, done, at: Math.min(at, Date.now()) || 0, foreign: true };
+  return { scope, method, path: String(path), body, key, orderKey, store, doing, done, at: Math.min(at, Date.now()) || 0, foreign: true };
 }
 
 function rowsOf(body) {
