@@ -9,7 +9,7 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
-from functools import cached_property
+from functools import cache
 from typing import Final
 
 from emporium.client.catalog import ReadItem
@@ -59,33 +59,37 @@ def adopt_stored_ids(
 
 
 class _Index:
-    """The stored items by their titles, and by the stems of their ids."""
+    """The stored items by their titles, and by the stems of their ids. Those with and without a
+    hash are indexed apart and on first use, so that new SKUs cost little in a store of SKUs."""
 
     def __init__(self, stored: Mapping[str, ReadItem], listed: set[str]) -> None:
         self._stored, self._listed = stored, listed
+        self._by_title, self._by_stem = cache(self._titles), cache(self._stems)
 
-    @cached_property
-    def _by_title(self) -> dict[tuple[str, bool], list[str]]:
+    def _titles(self, *, hashed: bool) -> dict[str, list[str]]:
         """Omits the items with an id of their own, such as an SKU."""
         found = defaultdict(list)
         for item, each in self._stored.items():
-            if has_hash(item) or any(_same_stem(item, x) for x in ids_of([each.title])):
-                found[comparable(each.title), has_hash(item)].append(item)
+            if has_hash(item) != hashed:
+                continue
+            if hashed or any(_same_stem(item, derived) for derived in ids_of([each.title])):
+                found[comparable(each.title)].append(item)
         return found
 
-    @cached_property
-    def _by_stem(self) -> dict[tuple[str, bool], str]:
+    def _stems(self, *, hashed: bool) -> dict[str, str]:
         """The unlisted items whose title is not the name that gave them their id."""
         return {
-            (_letters(item), has_hash(item)): item
+            _letters(item): item
             for item, each in self._stored.items()
-            if item not in self._listed and ids_of([each.title]) != (item,)
+            if has_hash(item) == hashed
+            and item not in self._listed
+            and ids_of([each.title]) != (item,)
         }
 
     def namesakes(self, unknown: str, name: str) -> list[str]:
         """The ids of the items whose title is `name` in any typography, or at least two of them."""
         key = comparable(name)
-        return [x for kind in _kinds(unknown) for x in self._by_title.get((key, kind), [])[:2]]
+        return [x for kind in _kinds(unknown) for x in self._by_title(hashed=kind).get(key, [])[:2]]
 
     def similar(self, unknown: str, name: str) -> str:
         """The id of an item that has another title now, but may come from this name."""
@@ -96,7 +100,7 @@ class _Index:
         is_truncated = len(stem_of(unknown)) >= MAX_STEM - 1
         if is_truncated or _OTHER_SCRIPT.search(unicodedata.normalize("NFKD", name)):
             return ""
-        found = (self._by_stem.get((_letters(unknown), kind)) for kind in _kinds(unknown))
+        found = (self._by_stem(hashed=kind).get(_letters(unknown)) for kind in _kinds(unknown))
         return next(filter(None, found), "")
 
 
