@@ -17,17 +17,18 @@ from emporium import Line, Refused
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
+import watcher
 from admission import BuyerCookies
-from billing import check_key_secret, fulfil, hold_key, is_ours, order_of, release, session_of
+from billing import check_key_secret, hold_key, session_of
 from common import HOLD_SECONDS, SHOP_URL, TOPIC, check_currency, decided, key_for, store, store_id
 from offers import ticket_types
+from purchases import is_ours, purchase_of, release, settle_session
 from staff import commands
 from storefront import page
 
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
 CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
 THIN_EVENT = "thin events are not supported; register the webhook for snapshot events"
-ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
 app = Flask(__name__, root_path=str(Path(__file__).parent))
 app.config.update(
@@ -40,6 +41,7 @@ app.config.update(
     PERMANENT_SESSION_LIFETIME=365 * 24 * 3600,
 )
 app.session_interface = BuyerCookies()
+app.before_request(watcher.start)
 app.register_blueprint(page)
 app.register_blueprint(commands)
 app.jinja_env.get_template("shop.html")  # or each of the first requests would compile it
@@ -76,7 +78,7 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
     if order.state != "held":
         return {"order": order.number, "error": order.state}, 409
     if not (session := session_of(order, reference)) or session.status == "expired":
-        release(order)
+        release(purchase_of(order))
         return {"order": order.number, "error": "not_payable"}, 409
     return {"order": order.number, "url": session.url or session.success_url}
 
@@ -99,9 +101,7 @@ def webhook() -> ResponseReturnValue:
         app.logger.error(THIN_EVENT)  # noqa: TRY400
         return {"error": THIN_EVENT}, 400
     if event.type.startswith("checkout.session.") and is_ours(session := event.data.object):
-        _, difference = fulfil(session)
-        if difference:  # a retry would not resolve it
-            app.logger.error("%s: %s", session.id, difference)
-        if event.type in ABANDONED:
-            release(order_of(session))
+        purchase = settle_session(session, audit=False)
+        if purchase and purchase.difference:  # a retry would not resolve it
+            app.logger.error("%s: %s", session.id, purchase.difference)
     return {}

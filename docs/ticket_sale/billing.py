@@ -1,28 +1,27 @@
-"""Creates payment pages, and turns payments into tickets or refunds.
-
-`settle` compares a payment with its order and does whatever is missing, so it can run at any time,
-repeatedly and concurrently.
-"""
+"""The shop's calls to Stripe: one payment page for each checkout, and refunds."""
 
 import logging
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
+from time import time
 from urllib.parse import urlencode
 
 import click
 import stripe
 from stripe.checkout import Session
 
-from emporium import Line, Order, Refused, StoreError
+from emporium import Order, StoreError
 
-from common import CURRENCY, SHOP_URL, decided, key_for, money, store, store_id, timestamp
+from common import CURRENCY, SHOP_URL, key_for, money, store, store_id, timestamp
 from offers import Offers
 
 # The page's customers, references and keys start with this. The JSON checkout allows no colon.
 PAGE_PREFIX = "web:"
 PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for the queue and for retries
+MAX_PAY_SECONDS = 24 * 3600  # Stripe's maximum
+KEY_SECONDS = 23 * 3600  # Stripe keeps an idempotency key for at least 24 hours
 REPLAYED = "Idempotent-Replayed"  # Stripe saves a key's first response, even an error
 
 stripe.enable_telemetry = False
@@ -32,6 +31,11 @@ payments = stripe.StripeClient(
     max_network_retries=2,
     http_client=stripe.RequestsClient(timeout=8),
 ).v1
+
+
+def is_checkout(order: Order) -> bool:
+    """Whether the buyer's page has placed this order, which then has its own payment page."""
+    return order.request_id.startswith(PAGE_PREFIX)
 
 
 def closes_at(order: Order) -> int:
@@ -87,9 +91,7 @@ def session_of(
         session = payments.checkout.sessions.create(session_parameters(order, reference), options)
     except stripe.IdempotencyError:
         # A title or a deployment has changed the parameters, or another store has used the key.
-        # Stripe creates a session only between 24 hours and about 30 minutes before its end.
-        created = {"gte": closes_at(order) - 24 * 3600, "lte": closes_at(order) - 25 * 60}
-        found = next((each for each in sessions(created=created) if is_for(each, order)), None)
+        found = listed_session(order)
         return found if found or suffix else session_of(order, reference, f" {order.committed_at}")
     except stripe.StripeError as error:
         may_pass = strict or REPLAYED not in error.headers
@@ -99,6 +101,19 @@ def session_of(
         return None
     is_stale = REPLAYED in session.last_response.headers
     return payments.checkout.sessions.retrieve(session.id) if is_stale else session
+
+
+def find_session(order: Order) -> Session | None:
+    """The session of a checkout of any age. It creates a missing session while that is possible,
+    so that a concurrent request cannot open a page that this request does not know."""
+    is_recent = time() < timestamp(order.committed_at) + KEY_SECONDS
+    return session_of(order) if is_recent else listed_session(order)
+
+
+def listed_session(order: Order) -> Session | None:
+    """Search for an order's session, which was created 24 hours to 30 minutes before its end."""
+    created = {"gte": closes_at(order) - MAX_PAY_SECONDS, "lte": closes_at(order) - 25 * 60}
+    return next((each for each in sessions(created=created) if is_for(each, order)), None)
 
 
 def sessions(**filters: object) -> Iterator[Session]:
@@ -115,6 +130,14 @@ def close(session: Session) -> Session:
         return payments.checkout.sessions.expire(session.id)
     except stripe.InvalidRequestError:
         return payments.checkout.sessions.retrieve(session.id)
+
+
+def has_failed(session: Session) -> bool:
+    """Whether a session will never be paid. Only its payment intent shows a failed bank debit."""
+    if session.status != "complete" or session.payment_status != "unpaid":
+        return session.status == "expired"
+    intent = payments.payment_intents.retrieve(session.payment_intent)
+    return intent.status in {"requires_payment_method", "canceled"}
 
 
 def hold_key(reference: str) -> str:
@@ -152,103 +175,27 @@ def is_for(session: Session, order: Order) -> bool:
     return session.metadata["emporium_placed"] == order.committed_at
 
 
-def is_ours(session: Session) -> bool:
-    """Whether the session belongs to this store, even if a restore has lost its order."""
-    if "emporium_order" not in (session.metadata or {}):
-        return False
-    if "emporium_store" in session.metadata:
-        is_named = session.metadata["emporium_store"] == store_id()
-    else:
-        is_named = store_id() and session.expires_at - PAY_SECONDS >= timestamp(store_id())
-    return bool(is_named or order_of(session))
+def refunds_of(session: Session) -> list[stripe.Refund]:
+    """All refunds of a paid session, oldest first."""
+    listed = payments.refunds.list({"payment_intent": session.payment_intent})
+    return list(listed.auto_paging_iter())[::-1]
 
 
-def order_of(session: Session, read: Callable[[int], Order | None] = store.order) -> Order | None:
-    """The order that a session pays for now, in any state. Replacements inherit a payment, except
-    that a changed cart needs its own."""
-    order = read(int(session.metadata["emporium_order"]))
-    if not order or not is_for(session, order):
-        return None
-    while order.replaced_by and not read(order.replaced_by).request_id.startswith(PAGE_PREFIX):
-        order = read(order.replaced_by)
-    return order
+def refunded(refunds: Iterable[stripe.Refund]) -> int:
+    """The amount of the refunds that have succeeded or are pending."""
+    return sum(each.amount for each in refunds if each.status in {"succeeded", "pending"})
 
 
-def release(order: Order | None) -> None:
-    """Cancel an order only if it is a hold."""
-    if order and order.state == "held":
-        decided(store.cancel(order.number, order.request_id, if_state="held"))
-
-
-def confirm(session: Session) -> Order | None:
-    """Confirm a paid session's hold if it is open, and return the order in any state."""
-    while (order := order_of(session)) and order.state == "held":
-        outcome = store.confirm(order.number, order.request_id)
-        if not isinstance(outcome, Refused) or outcome.reason != "order_state":
-            return outcome.unwrap()
-    return order
-
-
-def fulfil(session: Session) -> tuple[Order | None, str]:
-    """Like `settle`, but for any session, because only a paid session has an effect. It makes no
-    request to Stripe if the tickets match the payment."""
-    if session.payment_status != "paid":  # a bank debit completes its session days before that
-        return None, ""
-    order, matching = confirm(session), ("confirmed", session.amount_total, session.currency)
-    if order and (order.state, order.total, CURRENCY) == matching:
-        return order, ""
-    return settle(session)
-
-
-def refund_totals(refunds: list[stripe.Refund]) -> tuple[int, int]:
-    """The amount of all refunds, and of those that have not succeeded and are not pending."""
-    failed = [each for each in refunds if each.status not in {"succeeded", "pending"}]
-    return sum(each.amount for each in refunds), sum(each.amount for each in failed)
-
-
-def settle(session: Session) -> tuple[Order | None, str]:
-    """Issue a paid session's tickets and refund the rest. Returns the confirmed order, if any,
-    and a description of any remaining difference between money and tickets."""
-    order = confirm(session)  # first, because the hold could expire while Stripe is unavailable
-    refunds = payments.refunds.list({"payment_intent": session.payment_intent})
-    refunded, failed = refund_totals(list(refunds.auto_paging_iter()))
-    paid = session.amount_total - refunded + failed
-    if not order and paid:
-        raise StoreError(f"no order matches {session.id}; check KEY_SECRET and recent restores")
-    # The store forgets rejections, so without this check a refunded payment could get seats later.
-    if refunded < session.amount_total and order.state == "expired" and not order.replaced_by:
-        replace(order, order.lines)
-        order = confirm(session)
-    order, worth = (order, order.total) if order and order.state == "confirmed" else (None, 0)
-    if paid > worth and not failed:
-        pay_back(session, paid - worth, refunded)
-        return settle(session)  # check the result, because a refund can fail
-    if paid and session.currency != CURRENCY:
-        return order, f"paid in {session.currency} instead of {CURRENCY}"
-    if paid == worth:
-        return order, ""
-    owned = f"order {order.number} is worth {money(worth)}" if order else "there are no tickets"
-    cause = f"; refunds of {money(failed)} have not succeeded" if failed else ""
-    return order, f"{money(paid)} remains paid, but {owned}{cause}"
-
-
-def pay_back(session: Session, amount: int, refunded: int) -> None:
+def pay_back(session: Session, amount: int, earlier: int) -> None:
     """Make a refund. Concurrent calls that saw the same refunds share a key, so it is made once."""
     refund = {"payment_intent": session.payment_intent, "amount": amount}
-    options = {"idempotency_key": f"refund {session.id} after {refunded}"}
+    options = {"idempotency_key": f"refund {session.id} after {earlier}"}
     try:
         made = payments.refunds.create(refund, options)
     except stripe.StripeError as error:
         # A refund may yet appear after a 500. Another key is safe only if the payment cannot
         # cover both; otherwise wait until Stripe forgets the key.
-        if REPLAYED not in error.headers or refunded + 2 * amount <= session.amount_total:
+        if REPLAYED not in error.headers or earlier + 2 * amount <= session.amount_total:
             raise
         made = payments.refunds.create(refund)
     click.echo(f"{session.id}: refund {made.id} of {money(made.amount)}, {made.status}")
-
-
-def replace(old: Order, lines: Iterable[Line]) -> Order | Refused:
-    """Exchange an order for a confirmed order with these lines, or change nothing."""
-    names = {"replaces": old.number, "replaces_request_id": old.request_id}
-    key = key_for(f"after {old.request_id}")
-    return decided(store.place_order(lines, request_id=key, **names))

@@ -10,6 +10,7 @@ SCHEMA = """
 CREATE TABLE IF NOT EXISTS feed AS SELECT '' AS cursor;
 CREATE TABLE IF NOT EXISTS stock (item TEXT PRIMARY KEY, available INTEGER);
 CREATE TABLE IF NOT EXISTS guests (number INTEGER, customer TEXT, item TEXT, tickets INTEGER);
+CREATE INDEX IF NOT EXISTS by_number ON guests (number);
 """
 ACTIVE = ("held", "confirmed")
 

@@ -170,6 +170,17 @@ def expire_session(session_id: str) -> Json:
     return change(session, "expired", status="expired")
 
 
+@app.get("/v1/payment_intents/<intent>")
+def find_intent(intent: str) -> Json:
+    """A payment's status. After a failed debit, it needs another payment method."""
+    session = next((each for each in sessions.values() if each["payment_intent"] == intent), None)
+    if not session:
+        fail("No such payment intent.", 404)
+    unpaid = "processing" if session["id"] in processing else "requires_payment_method"
+    status = "succeeded" if session["payment_status"] == "paid" else unpaid
+    return {"id": intent, "object": "payment_intent", "status": status}
+
+
 @app.post("/v1/refunds")
 def create_refund() -> Json:
     """Refund an amount, or whatever is left of the payment."""

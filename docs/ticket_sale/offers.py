@@ -34,15 +34,15 @@ class Offers:
     def __init__(self) -> None:
         self.items = ticket_types()
         on_sale = sorted((each for each in self.items.values() if each.on_sale), key=alphabetical)
-        self.used = {name for each in on_sale for name in each.uses or ()}
-        self.items |= {name: store.lookup(name) for name in self.used - self.items.keys()}
-        self.rooms = {name for name in self.used if self.items[name].is_room}
+        used = {name for each in on_sale for name in each.uses or ()}
+        self.items |= {name: store.lookup(name) for name in used - self.items.keys()}
+        self.rooms = {name for name in used if self.items[name].is_room}
         self.groups = self._by_room(on_sale)
         self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
         # For each item with a customer limit, the units that each ticket type takes of it.
         self.limits: dict[str, dict[str, int]] = {}
         for ticket in on_sale:
-            for name, units in {ticket.item: 1, **(ticket.uses or {})}.items():
+            for name, units in self.units({ticket.item: 1}).items():
                 if self.items[name].limit_per_customer:
                     self.limits.setdefault(name, {})[ticket.item] = units
         self.read_at = monotonic()
@@ -71,35 +71,33 @@ class Offers:
         finally:
             cls._lock.release()
 
+    def item(self, item: str) -> ReadItem:
+        """Any item, because staff can add others to an order."""
+        return self.items.get(item) or store.lookup(item)
+
     def title(self, item: str) -> str:
         """An item's name for buyers."""
-        return (self.items.get(item) or store.lookup(item)).title.strip() or item
+        return self.item(item).title.strip() or item
 
     def lacks(self, quantities: dict[str, int]) -> bool:
         """Whether any of these tickets is unavailable for a new order."""
         available = {item: offer.available for item, offer in self.tickets.items()}
         return any(units > available.get(item, 0) for item, units in quantities.items())
 
-    def exceeded(self, quantities: dict[str, int]) -> ReadItem | None:
-        """The scarcest used item that a new order exceeds, if all its tickets are on sale now."""
-        needed = Counter[str]()
+    def units(self, quantities: dict[str, int]) -> Counter[str]:
+        """The units that these tickets take of their own items and of the items that they use."""
+        taken = Counter(quantities)
         for ticket, quantity in quantities.items():
-            offer = self.tickets.get(ticket)
-            if not offer or offer.reason not in {None, "out_of_stock"}:
-                return None
-            for name, units in {ticket: 1, **(self.items[ticket].uses or {})}.items():
-                needed[name] += quantity * units
-        short = [
-            self.items[x] for x in needed if x in self.used and needed[x] > self.items[x].stock
-        ]
-        return min(short, key=lambda each: each.stock, default=None)
+            taken.update({x: quantity * n for x, n in (self.item(ticket).uses or {}).items()})
+        return taken
 
-    def most(self, ticket: str, held: dict[str, int]) -> int:
-        """The largest quantity to offer. The store checks each order again."""
-        offer, most = self.tickets[ticket], MAX_QUANTITY
+    def most(self, ticket: str, held: dict[str, int], owned: dict[str, int]) -> int:
+        """The largest quantity to offer a buyer who owns other tickets. The store checks again."""
+        offer, most, taken = self.tickets[ticket], MAX_QUANTITY, self.units(owned)
         for item, units in self.limits.items():
             if ticket in units:
-                most = min(most, self.items[item].limit_per_customer // units[ticket])
+                left = self.items[item].limit_per_customer - taken[item]
+                most = min(most, left // units[ticket])
         # The buyer's own hold counts as taken, but a change can reuse its seats.
         if not (held and (offer.available or offer.may_return)):
             most = min(most, offer.available)

@@ -3,6 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
 import click
 import stripe
@@ -11,8 +12,9 @@ from flask import Blueprint
 from emporium import Line, Refused, StoreError
 
 import billing
+import purchases
 from carts import Cart
-from common import CURRENCY, money, store
+from common import money, store
 
 LIST_SECONDS = 600
 commands = Blueprint("staff", __name__, cli_group=None)
@@ -36,24 +38,30 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     session, kept = billing.read_session(session_id), Counter()
     for item, quantity in keep:
         kept[item] += quantity
-    if not billing.is_ours(session) or session.payment_status != "paid":
+    if not purchases.is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets of this store")
-    order, _ = billing.settle(session)
-    owned = {line.item: line.quantity for line in order.lines} if order else {}
-    if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
-        raise click.ClickException(f"the customer has only {owned}")
-    if order and not kept:
+    if not (purchase := purchases.settle_session(session)):
+        raise click.ClickException("a restore has lost the order, and its payment is refunded")
+    order = purchase.order
+    if purchase.state == "transferred" and purchase.worth:
+        raise click.ClickException(
+            f"the tickets were transferred to {order.customer}; to take them back and refund the"
+            f" payer, cancel or reduce order {order.number}, and run reconcile"
+        )
+    if kept - purchase.tickets:
+        raise click.ClickException(f"the customer has only {dict(purchase.tickets)}")
+    if purchase.tickets and not kept:
         outcome = store.cancel(order.number, order.request_id)
         if not isinstance(outcome, Refused) or not outcome.replaced_by:
             outcome.unwrap()
-    elif order and kept != owned:
-        billing.replace(order, [Line(*each) for each in kept.items()])
-    order, difference = billing.settle(session)
-    if kept != ({line.item: line.quantity for line in order.lines} if order else {}):
+    elif kept != purchase.tickets:
+        purchases.exchange(order, [Line(*each) for each in kept.items()])
+    purchase = purchases.settle(purchases.reread(purchase))
+    if purchase.difference:
+        raise click.ClickException(purchase.difference)
+    if kept != purchase.tickets or (purchase.worth and not kept):
         raise click.ClickException("the order has changed meanwhile; run the command again")
-    if difference:
-        raise click.ClickException(difference)
-    click.echo(f"refunded {money(session.amount_total - (order.total if order else 0))} in total")
+    click.echo(f"refunded {money(purchase.refunded)} in total")
 
 
 @commands.cli.command()
@@ -66,20 +74,22 @@ def reconcile() -> None:
     for each in billing.payments.refunds.list({"limit": 100}).auto_paging_iter():
         refunds[each.payment_intent].append(each)
     paid = [x for x in billing.sessions(status="complete") if x.payment_status == "paid"]
-    ours = list(filter(billing.is_ours, paid))
+    ours = list(filter(purchases.is_ours, paid))
     click.echo(f"payments: {len(ours)} to check, {len(paid) - len(ours)} of other stores")
     for session in ours:
-        refunded, failed = billing.refund_totals(refunds[session.payment_intent])
-        kept, problem = session.amount_total - refunded + failed, ""
-        if not (order := billing.order_of(session, orders.get)) and not kept:
+        own_refunds = refunds[session.payment_intent]
+        if purchase := purchases.paid_by(session, orders.get):
+            purchase = replace(purchase, refunds=own_refunds)
+        elif billing.refunded(own_refunds) == session.amount_total:
             click.echo(f"{session.id}: refunded, but no order {session.metadata['emporium_order']}")
-        worth = order.total if order and order.state == "confirmed" else 0
-        if kept != worth or (kept and session.currency != CURRENCY):
-            try:
-                order, problem = billing.settle(session)
-            except (StoreError, stripe.StripeError) as error:
-                problem = f"not settled: {error}"
-        paid_orders.update([order.number] if order and kept else [])
+            continue
+        try:
+            if not purchase or purchase.difference:
+                purchase = purchases.settle_session(session)
+            problem = purchase and purchase.difference
+        except (StoreError, stripe.StripeError) as error:
+            problem = f"not settled: {error}"
+        paid_orders.update([purchase.order.number] if purchase and purchase.kept else [])
         problems += [f"{session.id}: {problem}"] if problem else []
     suspects = [n for n in orders if orders[n].state == "confirmed" and paid_orders[n] != 1]
     problems += [
@@ -95,18 +105,13 @@ def reconcile() -> None:
 @plain_errors()
 def release_holds() -> None:
     """Close the payment pages of unpaid holds, and release their seats. It is safe to repeat."""
-    orders = {each.number: each for each in store.orders(LIST_SECONDS)}
-    sessions = billing.sessions()
-    found = {order.number: x for x in sessions if (order := billing.order_of(x, orders.get))}
-    for hold in (each for each in orders.values() if each.state == "held"):
-        if session := found.get(hold.number):
-            # Only Stripe knows whether a payment has come first.
-            if (session := billing.close(session)).status == "expired":
-                billing.release(hold)
+    holds = store.orders(LIST_SECONDS, state="held")
+    found = {each.order.number: each for each in purchases.with_sessions(holds)}
+    for hold in holds:
+        if purchase := found.get(hold.number):
+            purchases.abandon(purchase)
         elif hold.customer.startswith(billing.PAGE_PREFIX):
-            session = Cart(hold.customer, store.orders(customer=hold.customer)).release()
-        if session:
-            billing.fulfil(session)
+            Cart(hold.customer, store.orders(customer=hold.customer)).release()
         if (state := store.order(hold.number).state) == "held":
-            state += ", because " + ("its payment is pending" if session else "it has no session")
+            state += ", because " + ("its payment is pending" if purchase else "it has no session")
         click.echo(f"order {hold.number}: {state}")

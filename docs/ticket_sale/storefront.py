@@ -12,41 +12,37 @@ from time import monotonic, time
 from urllib.parse import urlencode, urlsplit
 
 import stripe
-from flask import Blueprint, Response, current_app, flash, redirect, render_template, request
+from flask import Blueprint, Response, current_app, flash, g, redirect, render_template, request
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
-from stripe.checkout import Session
 
 from emporium import Line, Refused, StoreError
 
+import rejections
 from admission import customer, hold_slot, passes_challenge, sign_in
-from billing import fulfil, is_ours, order_of, payments, read_session
-from carts import Cart
+from billing import read_session
+from carts import Cart, label
 from common import HEADING, SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
+from purchases import is_ours, purchase_of, settle_session
+from rejections import STALE
 
 MAX_PRICE = 100_000_000  # the store's limit
 QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
 LATE_SECONDS, RUSH_SECONDS = 0.1, 3  # a form that waits for a thread signals a rush
 MAX_TURNS = 3  # through nginx's queue for /pay, so that a lasting rush cannot stop payments
 RENEW_SECONDS = 300  # longer than those turns
-STALE = "Your orders have changed since you opened the page. Check them before you continue."
+MAX_SESSION_IDS = 25  # a cookie holds 4 kB
 RETURNING = "Check your earlier orders. To place a new order, check out again below."
 HOLDING = "You already hold the tickets below. Pay for them, or change your order."
 PENDING = "Your payment is in progress, so these tickets stay held. If it fails, we release them."
-RELEASE = "Release your tickets to order at the new price."
+UNSETTLED = "An earlier payment is in progress. You can order again once it has a result."
+UNCHECKED = "We cannot check your payments now. If you have paid, do not pay again. Please reload."
 CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
-REJECTIONS = {
-    "out_of_stock": "Those tickets are not on sale now, or too few are left.",
-    "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
-    "not_on_sale": "One of those tickets is not on sale now.",
-    "price_changed": "A price has changed. {advice}",
-    "conflict": STALE,
-    "order_state": STALE,
-}
+STATIC = Path(__file__).with_name("static")
 INLINE = {  # so that a visit is one request
-    kind: (Path(__file__).with_name("static") / name).read_text("utf-8")
-    for kind, name in {"style": "shop.css", "script": "countdown.js"}.items()
+    kind: "".join(each.read_text("utf-8") for each in sorted(STATIC.glob(pattern)))
+    for kind, pattern in {"style": "*.css", "script": "*.js"}.items()
 }
 POLICY = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'" + "".join(
     f"; {kind}-src 'sha256-{b64encode(sha256(text.encode()).digest()).decode()}'"
@@ -57,6 +53,7 @@ rush_ends = RawValue("d")  # shared with the other workers
 page = Blueprint("page", __name__)
 page.context_processor(lambda: {"inline": INLINE, "shop_url": SHOP_URL, "now": int(time())})
 page.add_app_template_global(HEADING, "heading")
+page.add_app_template_global(UNSETTLED, "unsettled")
 page.add_app_template_global(money)
 page.add_app_template_global(timestamp)
 
@@ -89,6 +86,20 @@ def finish(response: Response) -> Response:
     return response
 
 
+@page.after_request
+def remember(response: Response) -> Response:
+    """Save the cart's session ids, also after an error. Tell the script that there are orders."""
+    if (cart := g.get("cart")) and cart.orders:
+        labels = [label(each.checkout) for each in cart.purchases[-MAX_SESSION_IDS:]]
+        known = {each: cart.session_ids[each] for each in labels if each in cart.session_ids}
+        if known != cookie.get("sessions", {}):
+            cookie["sessions"] = known
+        if "has-orders" not in request.cookies:
+            lifetime = current_app.permanent_session_lifetime
+            response.set_cookie("has-orders", "1", lifetime, samesite="Lax")
+    return response
+
+
 @page.app_errorhandler(StoreError)
 @page.app_errorhandler(stripe.StripeError)
 @page.app_errorhandler(sqlite3.Error)
@@ -101,15 +112,11 @@ def retry_later(error: Exception) -> ResponseReturnValue:
     return render_template("problem.html"), 503, headers
 
 
-def load_cart() -> Cart:
+def load_cart(*, is_empty: bool = False) -> Cart:
     """The buyer's cart, which is empty for a new visitor."""
-    buyer = customer()
-    return Cart(buyer, store.orders(customer=buyer) if buyer else [])
-
-
-def opened_order() -> int:
-    """The number of the order whose payment page this browser opened last, or 0."""
-    return max(cookie.get("checkout", {}).values(), default=0)
+    orders = store.orders(customer=buyer) if (buyer := customer()) and not is_empty else []
+    g.cart = Cart(buyer, orders, dict(cookie.get("sessions", {})))
+    return g.cart
 
 
 def selection() -> dict[str, str]:
@@ -118,10 +125,9 @@ def selection() -> dict[str, str]:
     return {name: value for name, value in fields if not name.startswith("_") and value != "0"}
 
 
-def show(**context: object) -> str:
-    """Render a page for this buyer alone. A page without the cart's form needs only the titles."""
-    offers = Offers.recent() if "cart" in context or not Offers.latest else Offers.latest
-    return render_template("shop.html", offers=offers, **context)
+def show(offers: Offers | None = None, **context: object) -> str:
+    """Render a page. One that needs only the titles can pass older offers, and saves a read."""
+    return render_template("shop.html", offers=offers or Offers.recent(), **context)
 
 
 def reject(cart: Cart, message: str) -> ResponseReturnValue:
@@ -143,9 +149,23 @@ def index() -> ResponseReturnValue:
 
 @page.get("/orders")
 def orders() -> str:
-    """Show the buyer's orders and the tickets, without calling Stripe."""
-    cart = load_cart()
-    return show(cart=cart, orders=cart.orders, chosen=selection())
+    """Settle and show the buyer's purchases, and offer the tickets."""
+    cart, is_checked = load_cart(), True
+    try:
+        cart.settle(audit=True)
+    except stripe.StripeError as error:
+        current_app.logger.warning("%s: %s", type(error).__name__, error)
+        flash(UNCHECKED)
+        cart, is_checked = load_cart(), False
+    if cart.hold and not cart.current.is_payable:
+        cookie["shown"] = label(cart.hold)
+    return show(cart=cart, purchases=cart.purchases, chosen=selection(), unchecked=not is_checked)
+
+
+@page.get("/cart")
+def return_to_cart() -> ResponseReturnValue:
+    """The form's address, which stays in the browser's history."""
+    return redirect("/orders", 303)
 
 
 @page.post("/cart")
@@ -162,20 +182,19 @@ def order() -> ResponseReturnValue:
     # The previous offers may predate the start of the sale, so they alone reject nobody.
     lacking = Offers.recent().lacks(quantities) and Offers.recent(wait=True).lacks(quantities)
     # A first form needs no read: if it is a repetition, its key finds the order.
-    buyer = customer()  # sets the cookie's "customer", unless the shop has a login
+    customer()  # sets the cookie's "customer", unless the shop has a login
     is_first = "customer" in cookie and "buyer" not in request.cookies
-    cart = Cart(buyer, []) if is_first and not lacking else load_cart()
+    cart = load_cart(is_empty=is_first and not lacking)
     if quantities != cart.quantities:
         if lacking and (not cart.orders or quantities.keys() - Offers.latest.tickets.keys()):
-            short = Offers.latest.exceeded(quantities)
-            message = shortage(short.item, short.stock) if short else REJECTIONS["out_of_stock"]
-            return reject(cart, message)
+            return reject(cart, rejections.predict(cart, quantities))
         if not cart.customer:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
             return reject(cart, problem)
-    elif any(request.form.get(f"_price_{x}", held, int) < held for x, held in cart.prices.items()):
-        return reject(cart, REJECTIONS["price_changed"].format(advice=RELEASE))
+    for item, held in cart.prices.items():
+        if request.form.get(f"_price_{item}", held, int) < held:
+            return reject(cart, rejections.new_price(item, cart))
     return show_hold(cart, 200, 1)  # after a longer delay, Back would return to this page
 
 
@@ -183,17 +202,20 @@ def show_hold(cart: Cart, status: int, seconds: int) -> ResponseReturnValue:
     """Show the held seats. The browser keeps this page on screen while it waits for `/pay`."""
     if not cart.hold:
         return redirect("/orders", 303)
-    return show(orders=[cart.hold], queued=True), status, {"Refresh": f"{seconds}; url=/pay"}
+    html = show(Offers.latest, purchases=[cart.current], queued=True)
+    return html, status, {"Refresh": f"{seconds}; url=/pay"}
 
 
 def objection(cart: Cart) -> str:
     """Why this form may not order, or "". It may come from a cache, from Back or an old tab."""
+    cart.settle()  # the webhook may be late
+    if not cart.is_settled:
+        return UNSETTLED
     if cart.hold:  # a form may change the hold that it showed, but nothing after a payment
         if not cart.can_change():
             return "It is too late to change this order. Pay for it, or release the tickets."
-        had_page = opened_order() >= cart.checkouts[-1].number
-        if had_page and not payment_url(cart):  # the webhook may be late
-            return PENDING if load_cart().hold else STALE
+        if cart.current.session and cart.current.session.status == "complete":
+            return PENDING
         return "" if request.form.get("_version") == cart.version else HOLDING
     may_have_paid = any(each.state != "cancelled" for each in cart.orders)
     if may_have_paid and request.form.get("_version") != cart.version:
@@ -216,45 +238,31 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
     with nullcontext(enter_result=True) if cart.hold else hold_slot(cart.customer) as admitted:
         if not admitted:
             return CROWDED
-        if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
-            if opened_order() and outcome.replaces == opened_order():
-                with suppress(stripe.StripeError):  # /pay closes that page too, after its queue
-                    payments.checkout.sessions.expire(next(iter(cookie["checkout"])))
-            return ""
-    if outcome.reason == "out_of_stock" and outcome.item in Offers.latest.used:
-        return shortage(outcome.item, outcome.available)
-    advice = RELEASE if outcome.item in cart.quantities else "Please check it."
-    message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
-    return message.format(limit=outcome.limit, advice=advice)
-
-
-def shortage(item: str, available: int) -> str:
-    """Name the room or goods that a cart exceeds. `available` includes the buyer's own hold."""
-    title = Offers.latest.title(item)
-    if item not in Offers.latest.rooms:
-        return f"Those tickets include “{title}”, and too few are left: {available}."
-    seats = "1 free seat" if available == 1 else f"{available or 'no'} free seats"
-    return f"Those tickets do not fit: “{title}” has {seats} for your order."
+        outcome = cart.place(lines, cookie.setdefault("attempt", 0))
+    if isinstance(outcome, Refused):
+        return rejections.explain(outcome, cart, quantities)
+    if outcome.replaces:
+        with suppress(stripe.StripeError):  # /pay closes the old page too, after its queue
+            cart.settle()
+    return ""
 
 
 def payment_url(cart: Cart) -> str | None:
-    """The hold's payment page, if it is open. Otherwise, bring the order up to date."""
+    """The hold's payment page, or None if the buyer must see their orders instead."""
+    cart.settle(paying=True)
+    if not cart.hold or not cart.is_settled:
+        return None
+    if not cart.current.is_payable and cookie.get("shown") != label(cart.hold):
+        flash("We have changed your order. Check it before you pay.")
+        return None
+    cart.open_page()
     if not cart.hold:
+        flash("The payment page is closed. Check your order below.")
         return None
-    if not (session := cart.payment()):
-        flash("The payment page is closed, and the unpaid tickets are released.")
-        return None
-    if session.status == "complete":
-        conclude(session)
-    cookie["checkout"] = {session.id: cart.hold.number}
-    return session.url
-
-
-def conclude(session: Session) -> None:
-    """Issue the tickets of the buyer's payment, or say why they are still held."""
-    fulfil(session)
-    if load_cart().hold:
+    if not (session := cart.current.session).url:
         flash(PENDING)
+    cookie["paying"] = {session.id: cart.current.checkout.number}
+    return session.url
 
 
 @page.get("/pay")
@@ -270,8 +278,8 @@ def pay() -> ResponseReturnValue:
             return redirect(payment_url(cart) or "/orders", 303)
         except stripe.StripeError as error:
             current_app.logger.warning("%s: %s", type(error).__name__, error)
-    is_unpaid = cart.hold and opened_order() < cart.checkouts[0].number
-    if is_unpaid and timestamp(cart.hold.expires_at) < time() + RENEW_SECONDS:
+    is_ending = cart.hold and timestamp(cart.hold.expires_at) < time() + RENEW_SECONDS
+    if is_ending and not cart.has_page():
         cart.renew()
     return show_hold(cart, 503, random.randint(3, 15))
 
@@ -280,23 +288,25 @@ def pay() -> ResponseReturnValue:
 def paid() -> ResponseReturnValue:
     """Show a payment's order, even before the webhook or without the cookie."""
     session_id = request.args.get("session", "")
-    number = cookie.get("checkout", {}).get(session_id)
-    order = store.order(number) if number else None
-    if order and order.state == "confirmed" and order.customer == customer():
-        return show(orders=[order])  # the webhook came first, which saves a request to Stripe
-    session = None
-    with suppress(stripe.InvalidRequestError):
+    # The return from Stripe is part of the rush, so it asks Stripe only if the webhook is late.
+    if number := cookie.get("paying", {}).get(session_id):
+        del cookie["paying"]
+        order = store.order(number)
+        if order and order.state == "confirmed" and order.customer == customer():
+            return show(Offers.latest, purchases=[purchase_of(order)])
+    try:
         session = read_session(session_id)
-    if not session or not is_ours(session):
-        if session_id:
-            flash("That payment is not for this sale. If you were charged, please contact us.")
-        payment_url(load_cart())
-        return redirect("/orders", 303)
-    tickets, difference = fulfil(session)
-    order = tickets or order_of(session)
-    if order and session.payment_status == "paid" and not tickets and not difference:
-        cookie["refunded"] = (order.number, order.committed_at)  # the store knows no payments
-    return show(orders=[order] if order else [])
+    except stripe.InvalidRequestError:
+        session = None
+    except stripe.StripeError:
+        if session_id in cookie.get("sessions", {}).values():
+            return redirect("/orders", 303)  # which shows the tickets even without Stripe
+        raise
+    if session and is_ours(session) and (purchase := settle_session(session, audit=not number)):
+        return show(Offers.latest if number and purchase.is_payable else None, purchases=[purchase])
+    if session_id:
+        flash("We have no order for that payment. If you were charged, please contact us.")
+    return redirect("/orders", 303)
 
 
 @page.post("/release")
@@ -305,6 +315,8 @@ def release() -> ResponseReturnValue:
     cart = load_cart()
     if cart.hold and request.form.get("_version") != cart.version:
         flash(STALE)
-    elif cart.hold and (session := cart.release()):
-        conclude(session)
+    elif cart.hold:
+        cart.release()
+        if cart.hold:
+            flash(PENDING)
     return redirect("/orders", 303)

@@ -93,9 +93,11 @@ def test_every_payment_ends_with_tickets_or_a_refund(cluster, store, shop, tmp_p
 
 def pay_after_expiry(store, shop):
     """Four holds expire before their webhooks. Returns one with tickets and two still waiting."""
-    shop.start(HOLD_SECONDS="1")
-    lucky = shop.pay(shop.checkout_briefly("lucky", regular=2))
-    refunded, *unlucky = (shop.pay(shop.checkout_briefly(f"late{n}", student=1)) for n in range(3))
+    shop.start()
+    lucky = shop.pay(shop.checkout("lucky", regular=2))
+    refunded, *unlucky = (shop.pay(shop.checkout(f"late{n}", student=1)) for n in range(3))
+    for hold in store.orders():
+        store.place_order(hold.lines, hold_seconds=1, replaces=hold.number).unwrap()
     eventually(lambda: store.lookup("hall").stock == SEATS, "the holds expire")
     shop.call_stripe("/v1/refunds", payment_intent=refunded["payment_intent"])
     with ThreadPoolExecutor() as pool:

@@ -39,7 +39,7 @@ def shop(emporium_store, tmp_path, monkeypatch):
     """The fake of Stripe."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     with TicketShop(emporium_store, tmp_path) as made:
-        made.environment |= {"HOLDS_FILE": str(tmp_path / "holds"), "HOLDS_PER_ADDRESS": "2"}
+        made.environment["HOLDS_PER_ADDRESS"] = "2"
         yield made
 
 
@@ -452,13 +452,14 @@ def test_the_webhook_reads_no_large_body(buyer):
     assert buyer.browser.post("/webhook", data=bytes(2**20 + 1)).status_code == 413
 
 
-def test_a_hold_that_staff_reduce_keeps_its_page(buyer, shop, store):
-    """The buyer gets the difference back."""
+def test_a_hold_that_staff_reduce_gets_a_new_page(buyer, shop, store):
+    """The buyer sees the change first."""
     session = buyer.submit(3)
     store.place_order({buyer.item: 2}, hold_seconds=600, replaces=buyer.orders()[0].number)
-    assert buyer.submit(2) is session
-    shop.pay(session)
-    assert buyer.outcome() == ([("confirmed", 2)], [], 200)
+    assert (buyer.submit(2), session["status"]) == (303, "expired")
+    notify(buyer, session)
+    shop.pay(buyer.change(2))
+    assert buyer.outcome() == ([("confirmed", 2)], [], 200) and not shop.stripe.refunds
 
 
 def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
@@ -474,7 +475,7 @@ def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
     assert buyer.submit(1)["amount_total"] == 777
 
 
-@pytest.mark.parametrize("allowed", sampled(range(5), 2))
+@pytest.mark.parametrize("allowed", sampled(range(4), 2))
 def test_a_change_resumes_after_any_throttled_call(buyer, shop, allowed):
     """A crash before that call leaves the same state."""
     buyer.submit(1)
@@ -608,7 +609,7 @@ def test_a_returning_buyer_confirms_a_further_order(buyer, shop, store):
     assert states(buyer.reload(buyer.response.location)) == ["confirmed"]
     assert buyer.holds()
     store.cancel(buyer.orders()[0].number)
-    assert states(buyer.reload()) == ["held", "cancelled"]
+    assert states(buyer.reload()) == ["held", "refunded"]
 
 
 def test_another_host_name_redirects_without_a_cookie(buyer, shop):

@@ -57,6 +57,13 @@ class Shop(TicketShop):
         self.carts.Cart(customer, store.orders(customer=customer)).place([Line("seat", 1)], 0)
         return self.carts.Cart(customer, store.orders(customer=customer))
 
+    def page(self, customer="web:ada"):
+        """The session that Pay now finds in a browser that remembers none."""
+        cart = self.carts.Cart(customer, self.carts.store.orders(customer=customer))
+        cart.settle(paying=True)
+        cart.open_page()
+        return cart.current.session
+
     def throttled(self):
         return mock.patch.object(self.stripe, "RATE_LIMIT", 0)
 
@@ -136,18 +143,19 @@ def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store,
 def test_a_saved_error_blocks_no_buyer(store, shop):
     """The expiry of a session behind the error leaves the renewed hold alone."""
     with shop.failing_once():
-        assert shop.cart().payment().status == "open"
+        shop.cart()
+        assert shop.page().status == "open"
     with shop.failing_once():
-        assert shop.cart("web:bob").release() is None
+        shop.cart("web:bob").release()
     with shop.failing_once():
         assert shop.checkout("cy", seat=1) == "not_payable"
     assert states(store) == ["cancelled", "held", "cancelled", "cancelled"]
 
-    cart = shop.cart("web:di")
-    hidden = cart.payment()
+    shop.cart("web:di")
+    hidden = shop.page("web:di")
     key, (sent, *_) = shop.stripe.saved.popitem()
     shop.stripe.saved[key] = sent, b'{"error": {"type": "api_error"}}', 500
-    assert cart.payment().id != hidden.id
+    assert shop.page("web:di").id != hidden.id
     shop.call_stripe(f"/v1/checkout/sessions/{hidden.id}/expire")
     assert shop.notify(hidden) == 200
     assert states(store)[4:] == ["cancelled", "held"]
@@ -169,14 +177,15 @@ def test_a_refund_gets_a_new_key_only_if_it_cannot_be_made_twice(shop):
 def test_a_session_survives_a_new_title(store, shop):
     """The buyer returns with the session's id."""
     cart = shop.cart()
-    session = cart.payment()
+    session = shop.page()
     store.change("seat", title="Ball")
-    assert cart.payment().id == session.id
+    assert shop.page().id == session.id
     browser, path = shop.stripe.app.test_client(), f"/pay/{session.id}"
     assert "Gala" in browser.get(path).text
     response = browser.post(path, data={"action": "pay_by_card"})
     assert response.location == f"{shop.url}/paid?session={session.id}"
-    assert (cart.release().payment_status, states(store)) == ("paid", ["held"])
+    cart.release()
+    assert states(store) == ["confirmed"]
 
 
 def test_reconcile_reads_settled_payments_in_pages(store, shop):
@@ -195,7 +204,8 @@ def test_only_unpaid_holds_are_released(store, shop):
     racing, paid, debit, _ = (shop.checkout(name, seat=1) for name in "abcd")
     shop.pay(paid)
     shop.pay(debit, "pay_by_debit")
-    shop.pay(shop.cart("web:paid").payment())
+    shop.cart("web:paid")
+    shop.pay(shop.page("web:paid"))
     shop.cart("web:without-session")
     store.place_order({"seat": 1}, "box-office", 600)
     assert shop.deploy(KEY_SECRET="mistyped", KEY_SECRET_AFTER="99").staff("release-holds") == 1
@@ -295,10 +305,13 @@ def test_stripe_mock_accepts_every_call(store, shop):
             call = {"method": sent.method, "url": url, "headers": headers}
             calls.append((sent.endpoint, call | {"data": sent.get_data()}))
 
-    cart, paid = shop.cart(), shop.pay(shop.checkout("ada", seat=1))
-    cart.payment()
+    shop.cart()
+    paid = shop.pay(shop.checkout("ada", seat=1))
+    shop.pay(shop.checkout("bob", seat=1), "pay_by_debit")
+    shop.page()
     store.change("seat", title="Ball")
-    cart.payment()
+    shop.page()
+    sys.modules["watcher"].close_pages("")
     for words in ["refund", paid["id"]], ["reconcile"], ["release-holds"]:
         assert shop.staff(*words) == 0
     routes = shop.stripe.app.url_map.iter_rules()

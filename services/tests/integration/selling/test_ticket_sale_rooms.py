@@ -26,7 +26,6 @@ def event(emporium_store, tmp_path, monkeypatch):
     """An event without items."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     with TicketShop(emporium_store, tmp_path) as shop:
-        shop.environment["HOLDS_FILE"] = str(tmp_path / "holds")
         yield Event(emporium_store.client, shop)
 
 

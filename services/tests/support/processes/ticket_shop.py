@@ -16,6 +16,7 @@ import requests
 from werkzeug import Response
 from werkzeug.serving import make_server
 
+from emporium.admin.items.item_cancellation import ItemCancellation
 from emporium.local.ports import free_base
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
@@ -28,6 +29,12 @@ def kill_leader(cluster, role):
     """Kill a group's leader."""
     leaders = eventually(lambda: [x for x in cluster.replicas(role) if x.leading], "a leader")
     cluster.kill(leaders[0].name)
+
+
+def call_off(store, item):
+    """Do what `emporium cancel-item` does."""
+    store.change(item, on_sale=False)
+    ItemCancellation(store, [item], lambda *_: None, holds_only=False).apply()
 
 
 def customer_of(session):
@@ -72,6 +79,7 @@ class TicketShop(ExitStack):
             "READ_TOKEN": store.read_token,
             "CHECKOUT_SECRET": "checkout secret",
             "CURRENCY": "eur",
+            "HOLDS_FILE": str(directory / "holds"),
             "KEY_SECRET": "key secret",
             "SHOP_URL": self.url,
             "STRIPE_API": f"http://{HOST}:{server.port}",
@@ -92,7 +100,8 @@ class TicketShop(ExitStack):
         return cls(store, directory)
 
     def load(self, name, directory=EXAMPLES, **settings):
-        """Import one of the guide's programs into this process."""
+        """Import one of the guide's programs into this process. A backend gets no thread that
+        closes pages, because that would outlive the test."""
         spec = importlib.util.spec_from_file_location(name, directory / f"{name}.py")
         module = importlib.util.module_from_spec(spec)
         for sibling in EXAMPLES.glob("*.py"):  # each import must read the settings again
@@ -100,6 +109,8 @@ class TicketShop(ExitStack):
         environment = mock.patch.dict(os.environ, self.environment | settings)
         with environment, mock.patch.object(sys, "path", sys.path.copy()):
             spec.loader.exec_module(module)
+        if watcher := getattr(module, "watcher", None):
+            module.app.before_request_funcs[None].remove(watcher.start)
         return module
 
     def _serve_stripe(self, environ, start_response):
@@ -171,11 +182,6 @@ class TicketShop(ExitStack):
 
         body = eventually(attempt, f"the checkout of {customer}")
         return body.get("error") or self.stripe.sessions[body["url"].rpartition("/")[2]]
-
-    def checkout_briefly(self, customer, **cart):
-        """A checkout with a short hold, which on a busy machine can expire before the response."""
-        attempts = (self.checkout(customer, f"a{n}", **cart) for n in range(20))
-        return next(each for each in attempts if each != "expired")
 
     def pay(self, session, *actions):
         """Press buttons on the payment page."""
