@@ -71,6 +71,10 @@ class Offers:
         finally:
             cls._lock.release()
 
+    def invalidate(self) -> None:
+        """Have the next request read the offers again."""
+        self.read_at -= KEEP_SECONDS
+
     def item(self, item: str) -> ReadItem:
         """Any item, because staff can add others to an order."""
         return self.items.get(item) or store.lookup(item)

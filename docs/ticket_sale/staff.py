@@ -41,7 +41,8 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     if not purchases.is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets of this store")
     if not (purchase := purchases.settle_session(session)):
-        raise click.ClickException("a restore has lost the order, and its payment is refunded")
+        click.echo("a restore has lost the order, and its payment is already refunded")
+        return
     order = purchase.order
     if purchase.state == "transferred" and purchase.worth:
         raise click.ClickException(

@@ -54,6 +54,7 @@ page = Blueprint("page", __name__)
 page.context_processor(lambda: {"inline": INLINE, "shop_url": SHOP_URL, "now": int(time())})
 page.add_app_template_global(HEADING, "heading")
 page.add_app_template_global(UNSETTLED, "unsettled")
+page.add_app_template_global(store.lookup, "lookup")
 page.add_app_template_global(money)
 page.add_app_template_global(timestamp)
 
@@ -125,9 +126,10 @@ def selection() -> dict[str, str]:
     return {name: value for name, value in fields if not name.startswith("_") and value != "0"}
 
 
-def show(offers: Offers | None = None, **context: object) -> str:
-    """Render a page. One that needs only the titles can pass older offers, and saves a read."""
-    return render_template("shop.html", offers=offers or Offers.recent(), **context)
+def show(**context: object) -> str:
+    """Render a page. A page without the cart's form needs only the titles."""
+    offers = Offers.recent() if "cart" in context or not Offers.latest else Offers.latest
+    return render_template("shop.html", offers=offers, **context)
 
 
 def reject(cart: Cart, message: str) -> ResponseReturnValue:
@@ -202,7 +204,7 @@ def show_hold(cart: Cart, status: int, seconds: int) -> ResponseReturnValue:
     """Show the held seats. The browser keeps this page on screen while it waits for `/pay`."""
     if not cart.hold:
         return redirect("/orders", 303)
-    html = show(Offers.latest, purchases=[cart.current], queued=True)
+    html = show(purchases=[cart.current], queued=True)
     return html, status, {"Refresh": f"{seconds}; url=/pay"}
 
 
@@ -240,6 +242,8 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
             return CROWDED
         outcome = cart.place(lines, cookie.setdefault("attempt", 0))
     if isinstance(outcome, Refused):
+        if outcome.reason != "out_of_stock":  # staff may have changed a ticket
+            Offers.latest.invalidate()
         return rejections.explain(outcome, cart, quantities)
     if outcome.replaces:
         with suppress(stripe.StripeError):  # /pay closes the old page too, after its queue
@@ -293,7 +297,7 @@ def paid() -> ResponseReturnValue:
         del cookie["paying"]
         order = store.order(number)
         if order and order.state == "confirmed" and order.customer == customer():
-            return show(Offers.latest, purchases=[purchase_of(order)])
+            return show(purchases=[purchase_of(order)])
     try:
         session = read_session(session_id)
     except stripe.InvalidRequestError:
@@ -303,7 +307,7 @@ def paid() -> ResponseReturnValue:
             return redirect("/orders", 303)  # which shows the tickets even without Stripe
         raise
     if session and is_ours(session) and (purchase := settle_session(session, audit=not number)):
-        return show(Offers.latest if number and purchase.is_payable else None, purchases=[purchase])
+        return show(purchases=[purchase])
     if session_id:
         flash("We have no order for that payment. If you were charged, please contact us.")
     return redirect("/orders", 303)

@@ -70,10 +70,8 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         assert url + "cart?again" not in requested  # as the benchmark's buyers assume
         first = page.url
         page.go_back()
-        page.get_by_label("Early bird").select_option("4")
+        inspect(page, "back", "[data-state=held]")
         page.get_by_label("Regular").select_option("1")
-        page.get_by_text("Check out").click()
-        inspect(page, "second-form", "[role=alert] + [data-state=held]")
         page.get_by_text("Change and pay").click()
         inspect(page, "rejected", "[role=alert]:has-text('limit')")
         page.get_by_label("Early bird").select_option("2")

@@ -170,7 +170,7 @@ def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts
         page.wait_for_url("**/pay/*")
         assert session_of(shop, page)["amount_total"] == 200
         page.go_back()
-        assert page.url == shop.url + "/"
+        page.wait_for_url(shop.url + ("/orders" if scripts else "/"))
 
 
 def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):

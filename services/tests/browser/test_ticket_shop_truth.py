@@ -2,7 +2,7 @@
 
 import re
 import uuid
-from contextlib import ExitStack, closing
+from contextlib import closing
 
 import pytest
 
@@ -26,22 +26,17 @@ def emporium_store():
 def sale(emporium_store, browser, tmp_path, monkeypatch):
     """A running shop, and a buyer's phone."""
     monkeypatch.setenv("no_proxy", HOST)
-    with TicketShop(emporium_store, tmp_path) as shop, ExitStack() as pages:
-        yield Sale(
-            emporium_store,
-            shop,
-            lambda **options: pages.enter_context(
-                closing(browser.chromium.new_context(viewport=PHONE, **options))
-            ).new_page(),
-        )
+    with TicketShop(emporium_store, tmp_path) as shop:
+        yield Sale(emporium_store, shop, browser)
 
 
 class Sale:
     """Three new tickets with a limit of four each. No webhook arrives unless a test delivers it."""
 
-    def __init__(self, temporary, shop, new_page):
+    def __init__(self, temporary, shop, browser):
         self.temporary, self.store, self.shop = temporary, temporary.client, shop
-        self.new_page, self.page = new_page, new_page()
+        self.browser = browser
+        self.page = self.new_page()
         topic = uuid.uuid4().hex
         self.items = {title: uuid.uuid4().hex for title in PRICES}
         for title, item in self.items.items():
@@ -49,6 +44,11 @@ class Sale:
             self.store.create_item(item, title=title, capacity=6, **fields)
         shop.environment |= {"TOPIC": topic, "HOLD_SECONDS": "600"}
         shop.start()
+
+    def new_page(self, **options):
+        """A tab in a new browser."""
+        context = self.browser.chromium.new_context(viewport=PHONE, **options)
+        return self.shop.enter_context(closing(context)).new_page()
 
     def open(self, path="/"):
         self.page.goto(self.shop.url + path)
@@ -125,7 +125,8 @@ def test_a_day_that_is_called_off_is_not_charged(sale):
     sale.page.get_by_role("link", name="Pay now").click()
     sale.page.wait_for_load_state()
     assert sale.page.url.startswith(sale.shop.url)
-    assert "Saturday" in sale.card("called-off-hold", "held").locator(".change").inner_text()
+    reason = sale.card("called-off-hold", "held").locator(".change").inner_text()
+    assert "Saturday" in reason and "on sale" in reason
     sale.page.get_by_role("link", name="Pay now").click()
     assert (sale.session()["amount_total"], first["status"]) == (2000, "expired")
     sale.pay()
@@ -211,6 +212,7 @@ def test_too_many_tickets_are_named_with_the_possible_number(sale, cause):
     picture(sale.page, f"buyer-{cause}", whole=True)
     assert re.findall("|".join(PRICES), alert) == ["Saturday"]
     assert set(re.findall(r"\d+", alert)) == {"2"}
+    assert cause == "stock" or sale.options("Saturday") == ["0", "1", "2"]
 
 
 @pytest.mark.parametrize("path", ["/", "/orders"])

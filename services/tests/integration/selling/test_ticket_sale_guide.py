@@ -27,7 +27,7 @@ def test_the_guide_sells_tickets(terminal):
     state = output[output.index("early: ") :]
     assert state == expected
 
-    guess = hashlib.sha256(b"hold c-7f3a/a2").hexdigest()
+    guess = hashlib.sha256(b"hold c-7f3a/a1").hexdigest()
     lookup = f"curl -s http://127.0.0.1:8000/v1/purchases/{guess}"
     assert "unauthorized" in terminal.run(lookup)
     assert "unknown" in terminal.run(f'{lookup} -H "Authorization: Bearer $READ_TOKEN"')

@@ -370,6 +370,42 @@ def test_only_its_result_ends_a_hold_with_a_pending_debit(buyer, shop, debit, en
     assert buyer.outcome() == outcome
 
 
+@pytest.mark.parametrize(
+    ("end", "kept"), sampled([("debit_fails", []), ("debit_succeeds", ["confirmed"])])
+)
+def test_no_checkout_starts_while_a_debit_is_pending(buyer, shop, emporium_store, debit, end, kept):
+    """Its hold has expired, and no webhook brings the result."""
+    emporium_store.expire_hold(buyer.orders()[0].number)
+    assert "<select" not in buyer.browser.get("/orders").text
+    assert not buyer.holds() and len(buyer.orders()) == 1
+    shop.pay(debit, end)
+    buyer.reload()
+    assert buyer.holds()
+    assert [each.state for each in buyer.orders()] == ["expired", *kept, "held"]
+
+
+def test_no_checkout_starts_while_stripe_cannot_tell_what_is_paid(buyer, shop, store):
+    """The buyer still sees the order."""
+    session = shop.pay(buyer.submit(1))
+    store.cancel(buyer.orders()[0].number)
+    with mock.patch.object(shop.stripe, "RATE_LIMIT", 0):
+        page = buyer.browser.get("/orders").text
+        assert states(page) == ["cancelled"] and 'role="alert"' in page and "<select" not in page
+        assert (buyer.submit(1), len(buyer.orders())) == (503, 1)
+    assert buyer.holds() and shop.refunds(session) == [100]
+
+
+def test_a_payment_is_found_after_stripe_has_forgotten_its_key(buyer, shop, store):
+    """A day has passed, and the buyer has signed in with a browser that knows no session."""
+    shop.pay(buyer.submit(1))
+    store.cancel(buyer.orders()[0].number)
+    shop.stripe.saved.clear()
+    with buyer.browser.session_transaction() as cookie:
+        del cookie["sessions"]
+    with mock.patch("billing.time", return_value=time.time() + 10**6):
+        assert states(buyer.reload()) == ["refunded"]
+
+
 def test_a_release_confirms_nothing_if_stripe_keeps_the_page_open(buyer):
     """The buyer may still pay on that page, so the hold stays."""
     buyer.submit(2)
@@ -626,7 +662,8 @@ def test_the_return_shows_the_order_without_a_cookie_or_without_stripe(buyer, sh
     assert states(other.browser.get(path).text) == ["confirmed"]
     assert states(other.reload()) == []
     with mock.patch.object(shop.stripe, "RATE_LIMIT", 0):
-        assert states(buyer.browser.get(path).text) == ["confirmed"]
+        for _ in "the return", "a bookmark":
+            assert states(buyer.browser.get(path, follow_redirects=True).text) == ["confirmed"]
         assert other.browser.get(path).status_code == 503
     for unknown in "cs_test_0", "..", "é", "":
         assert other.browser.get(f"/paid?session={unknown}").location == "/orders"

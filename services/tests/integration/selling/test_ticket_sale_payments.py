@@ -2,10 +2,11 @@
 
 import json
 import os
+import sqlite3
 import subprocess
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from unittest import mock
 
 import pytest
@@ -13,6 +14,7 @@ import requests
 from stripe import WebhookSignature
 
 from emporium import Line
+from emporium.client.orders import order_from
 from emporium.local.ports import free_base
 from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
@@ -197,6 +199,41 @@ def test_reconcile_reads_settled_payments_in_pages(store, shop):
     with mock.patch.object(shop.stripe, "is_throttled", return_value=False) as calls:
         assert shop.staff("reconcile") == 0
     assert (calls.call_count, states(store).count("confirmed")) == (3, 100)
+
+
+def test_a_refund_leaves_transferred_tickets_alone(store, shop):
+    """Once staff take them back, the money goes to the payer."""
+    session = shop.pay(shop.checkout("ada", seat=2))
+    assert shop.notify(session) == 200
+    given = store.place_order({"seat": 2}, "bob", replaces=1)
+    for keep in (), ("--keep", "seat", "1"):
+        assert shop.staff("refund", session["id"], *keep) == 1
+    assert (shop.staff("reconcile"), tickets(store, "bob")) == (0, {"seat": 2})
+    store.cancel(given.number)
+    assert (shop.staff("refund", session["id"]), shop.refunds(session)) == (0, [200])
+
+
+def test_release_holds_reads_no_sold_order(store, shop):
+    """Its work depends on the holds, and not on the size of the sale."""
+    assert shop.notify(shop.pay(shop.checkout("ada", seat=1))) == 200
+    shop.checkout("bob", seat=1)
+    with mock.patch("emporium.client._operations.order_from", wraps=order_from) as decoded:
+        assert shop.staff("release-holds") == 0
+    assert {each.args[0]["number"] for each in decoded.mock_calls} == {2}
+    assert states(store) == ["confirmed", "cancelled"]
+
+
+def test_a_cancellation_costs_the_consumer_no_scan(store, shop):
+    """SQLite takes fewer steps than there are guests."""
+    store.cancel(store.place_order({"seat": 1}).number)
+    *_, cancellation = store.events()
+    consumer, steps = shop.load("consumer"), []
+    with closing(sqlite3.connect(":memory:")) as db:
+        db.executescript(consumer.SCHEMA)
+        db.executemany("INSERT INTO guests (number) VALUES (?)", zip(range(1000)))
+        db.set_progress_handler(lambda: steps.append(1), 1)
+        consumer.apply(db, cancellation)
+    assert 0 < len(steps) < 1000
 
 
 def test_only_unpaid_holds_are_released(store, shop):

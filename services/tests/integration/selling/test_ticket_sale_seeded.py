@@ -57,7 +57,5 @@ def test_an_injected_bug_fails_a_seed(bug, tmp_path):
     text = (example / name).read_text("utf-8")
     assert text.count(right) == 1
     (example / name).write_text(text.replace(right, wrong), "utf-8")
-    with pytest.raises(AssertionError, match=r"seed \d+") as failure:
-        for seed in SEEDS:
-            simulate(seed, tmp_path, example)
-    print(failure.value.__notes__[0].partition(",")[0], failure.traceback[-1].name)
+    with pytest.raises(AssertionError, match=r"seed \d+"):
+        [simulate(seed, tmp_path, example) for seed in SEEDS]

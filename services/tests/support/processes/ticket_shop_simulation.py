@@ -86,7 +86,9 @@ class Simulation:
         self.buyers = [Buyer(self.app) for _ in range(3)]
 
     def _may_crash(self, owner, name):
-        def call(*arguments, original=getattr(owner, name), **named):
+        original = getattr(owner, name)
+
+        def call(*arguments, **named):
             self._burn()
             result = original(*arguments, **named)
             self._burn()
