@@ -96,6 +96,7 @@ def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
         page.locator(browsing.CONFIRM).click()
         page.wait_for_selector("#caption.running")
         says(page, '#caption.passed[data-seed="1"]', "1", timeout_ms=90_000)
+        says(page, "#caption b", "Passed")
         browsing.picture(page, "scenario")
 
 

@@ -66,13 +66,15 @@ class LessonPlayer:
 
     def play(self, number: int, reading_s: float) -> None:
         """Begin a lesson, whose steps take at least `reading_s` each. Raises LocalError for an
-        unknown lesson, or if a lesson is already running."""
+        unknown lesson, for a lesson that this store cannot pass, or if one is already running."""
         lesson = next((each for each in LESSONS if each.number == number), None)
         if lesson is None:
             known = ", ".join(str(each.number) for each in LESSONS)
             raise LocalError(f"unknown scenario {number}; available: {known}")
         if self._thread is not None and self._thread.is_alive():
             raise LocalError("another scenario is already running")
+        if reason := self._unmet(lesson):
+            raise LocalError(f"scenario {number} {reason}")
         self._reading_s = reading_s
         self._thread = threading.Thread(
             target=self._play, args=(lesson,), name="lesson", daemon=True
@@ -82,6 +84,16 @@ class LessonPlayer:
     def stop(self) -> None:
         """Stop the lesson after its current step."""
         self._stopping.set()
+
+    def _unmet(self, lesson: Lesson) -> str:
+        """Why the store cannot pass. Every lesson ends by waiting for all replicas."""
+        groups = {role: self._launcher.plan.of(role) for role in GROUPS}
+        if reason := lesson.unmet({role: len(group) for role, group in groups.items()}):
+            return reason
+        names = [each.name for group in groups.values() for each in group]
+        if stopped := [name for name in names if self._launcher.state(name) != "up"]:
+            return f"requires all replicas to run; start or resume {', '.join(stopped)}"
+        return ""
 
     # --- the thread ---
 
@@ -152,6 +164,8 @@ class LessonPlayer:
         return self._runner.replicas(target)
 
     def _sell(self) -> str:
+        if not self._get("/v1/items?limit=1")["items"]:
+            raise LocalError("the store has no items to buy")
         before = self._orders()
         self._load.run(max(CLIENTS, self._load.clients))
         wait_until(

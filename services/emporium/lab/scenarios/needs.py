@@ -3,18 +3,14 @@
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Final
 
 from emporium.client.http_client import ReadItem
-from emporium.core.contracts.roles import GROUPS
+from emporium.core.contracts.roles import GROUPS, MIN_REPLICAS
 from emporium.lab.cluster.port import Cluster
 from emporium.lab.scenarios.books import ALL, read_books, shelf_of
 from emporium.lab.scenarios.context import Options
 from emporium.lab.workload import customers
 from emporium.lab.workload.store import Store
-
-MIN_REPLICAS: Final = 3
-"""The smallest group that survives the loss of a replica."""
 
 
 @dataclass(frozen=True, slots=True)

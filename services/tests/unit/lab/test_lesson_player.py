@@ -2,6 +2,7 @@
 
 import itertools
 import math
+from collections import Counter
 from itertools import cycle
 from types import SimpleNamespace
 from typing import Any
@@ -12,6 +13,8 @@ import pytest
 from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.lessons import player as lesson_player
 from emporium.lab.lessons.player import FAILED, LessonPlayer
+from emporium.lab.scenarios.needs import StoreProfile
+from emporium.lab.scenarios.runner import SCENARIOS
 from emporium.roles.frontend.ui.lessons import CUT, LESSONS
 from tests.support.waiting import eventually
 
@@ -24,7 +27,7 @@ def test_a_lesson_that_fails_leaves_no_cut(monkeypatch: pytest.MonkeyPatch) -> N
     def ask(_address: object, method: str, *rest: Any) -> tuple[int, dict[str, Any]]:
         if method == "POST":
             faults.append(rest[-1]["action"])
-        return 200, {"orders": [{"number": next(orders)}]}
+        return 200, {"orders": [{"number": next(orders)}], "items": [{}]}
 
     monkeypatch.setattr(lesson_player, "ask_json", ask)
     leader = MemberStatus("catalog-0", "catalog", 0, "", 1, "", answers=True, leading=True, epoch=1)
@@ -32,7 +35,8 @@ def test_a_lesson_that_fails_leaves_no_cut(monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr(lesson_player, "DEADLINE_S", 0.2)
     endpoint = SimpleNamespace(name="catalog-0", host="127.0.0.1", port=1)
     launcher: Any = SimpleNamespace(
-        plan=SimpleNamespace(of=lambda _: [endpoint]),
+        plan=SimpleNamespace(of=lambda _: [endpoint] * 3),
+        state=lambda _: "up",
         folder=SimpleNamespace(token=lambda: ""),
     )
     ended = list[int]()
@@ -52,3 +56,12 @@ def test_an_inconclusive_audit_does_not_decide_the_verdict(monkeypatch, good):
     player = LessonPlayer(Mock(), Mock(), Mock())
     monkeypatch.setattr(player, "_get", lambda path: next(audits) if "audit" in path else others)
     assert player._verdict(0)[1] is good
+
+
+@pytest.mark.parametrize("lesson", LESSONS, ids=lambda each: each.name)
+def test_a_lesson_needs_the_same_replicas_as_the_commands_scenario(lesson):
+    (needs,) = (each.needs for each in SCENARIOS if each.number == lesson.number)
+    for catalog, order in itertools.product((1, 3, 5), repeat=2):
+        counts = Counter(catalog=catalog, order=order)
+        store = StoreProfile("bookstore", counts, frozenset(needs.faults), {})
+        assert lesson.unmet(counts) == needs.unmet(store, Mock(volumes=True))

@@ -27,6 +27,7 @@ from emporium.core.ops.errors import (
 )
 from emporium.core.replication.messages import ChangeRefused, ChooseLeader, LeaderChosen
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
+from emporium.roles.frontend.ui.lessons import Lesson
 
 OF_PROCESSES: Final = ("kill", "start", "pause", "resume")
 OF_STREAMS: Final = ("cut", "heal", "delay")
@@ -76,6 +77,12 @@ class Controls:
     def load(self, clients: int) -> None:
         """Set the number of simulated clients. Raises FaultRefused, NotServing."""
         self._supervised().act("/load", {"clients": clients})
+
+    def unmet(self, lesson: Lesson) -> str:
+        """Why this store cannot pass a guided scenario, or an empty string."""
+        if self._supervisor is None:
+            return "requires a store that was started with emporium up"
+        return lesson.unmet({role: len(self._cluster.addresses(role)) for role in GROUPS})
 
     def play(self, number: int, reading_ms: int) -> None:
         """Start a guided scenario. Raises FaultRefused, NotServing."""

@@ -1,12 +1,15 @@
 """The web UI's guided failure scenarios, with a caption that explains each step.
 
-This module has only data: frontends list the scenarios, and the supervisor runs them against the
+Frontends list the scenarios, and the supervisor runs them against the
 live store (`lab/lessons/player.py`). Their numbers and names match `emporium scenarios`, which
 checks the same faults more strictly.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
+
+from emporium.core.contracts.roles import MIN_REPLICAS
 
 BUY, LEADER, HEALTHY, VERDICT = "buy", "leader", "healthy", "verdict"
 KILL, START, PAUSE, RESUME, CUT, HEAL = "kill", "start", "pause", "resume", "cut", "heal"
@@ -33,11 +36,17 @@ class Lesson:
     teaches: str
     steps: tuple[Step, ...]
 
+    def unmet(self, replicas: Mapping[str, int]) -> str:
+        """Why a store with these numbers of replicas by role cannot pass, or an empty string."""
+        electing = [role for step in self.steps if step.verb == LEADER for role in step.targets]
+        lacking = " and ".join(role for role in electing if replicas[role] < MIN_REPLICAS)
+        return lacking and f"requires {MIN_REPLICAS} {lacking} replicas"
+
 
 _SELL = Step(
     BUY,
-    "Four clients buy and read continuously. Each purchase has an idempotency key, so"
-    " retries are safe.",
+    "Four clients buy and read continuously, and restock items that run low. Each purchase has an"
+    " idempotency key, so retries are safe.",
 )
 _END = Step(
     VERDICT,

@@ -179,12 +179,14 @@ class UpgradeStatus(Struct):
 
 
 class Scenario(Struct):
-    """A guided failure scenario. It is `playable` in a store started with `emporium up`."""
+    """A guided failure scenario. It is `playable` in a store that was started with `emporium up`
+    and has the replicas that it needs. Otherwise `reason` says what it requires."""
 
     number: int
     name: str
     teaches: str
     playable: bool
+    reason: str
 
 
 class Played(Struct):

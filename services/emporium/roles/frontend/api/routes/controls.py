@@ -68,9 +68,9 @@ def _add_scenarios(routes: Blueprint, dependencies: FrontendDependencies) -> Non
     @routes.get("/v1/scenarios")
     def list_scenarios() -> Response:
         web.parameters()
-        playable = controls.clients() is not None
         scenarios = [
-            responses.Scenario(each.number, each.name, each.teaches, playable) for each in LESSONS
+            responses.Scenario(each.number, each.name, each.teaches, not reason, reason)
+            for each, reason in zip(LESSONS, map(controls.unmet, LESSONS), strict=True)
         ]
         return web.answer(scenarios, HTTPStatus.OK, NO_STORE)
 

@@ -13,7 +13,8 @@ let clearing = 0;
 /** Shows a step where the audience looks. */
 function showStep(step, names) {
   const caption = byId("caption");
-  const place = `${step.step}${step.steps ? ` of ${step.steps}` : ""}`;
+  const result = step.state === "failed" ? "Failed" : step.verdict && "Passed";
+  const place = result || `${step.step}${step.steps ? ` of ${step.steps}` : ""}`;
   const name = make("b", {}, `${names.get(step.scenario) || "Scenario"} · ${place}`);
   const found = step.verdict || step.detail;
   const detail = found ? ` ${found}` : "";
@@ -22,7 +23,7 @@ function showStep(step, names) {
   set(caption, "class", step.state);
   set(caption, "data-seed", step.verdict ? step.seed : null);
   caption.hidden = false;
-  announce(`${step.caption}${detail}`);
+  announce(`${result ? `${result}. ` : ""}${step.caption}${detail}`);
   clearTimeout(clearing);
   if (step.state === "running") return;
   clearing = setTimeout(() => { caption.hidden = true; }, LASTING_MS);
@@ -38,13 +39,14 @@ export function startScenarios() {
     const start = () => operate(pathTo`v1/scenarios/${number}`, having("number"), { method: "POST" });
     await asOperator(place, said, start);
   };
-  const row = ({ number, name: id, teaches, playable }) => {
+  const row = ({ number, name: id, teaches, playable, reason }) => {
     const name = id[0].toUpperCase() + id.slice(1).replaceAll("-", " ");
     names.set(number, name);
     const button = make("button", { type: "button", class: "quiet", click: () => play(number) }, "Run");
     set(button, "aria-label", `Run scenario ${number}: ${name}`);
     const title = make("h3", {}, `${number}. ${name}`);
-    return make("li", {}, title, make("p", { class: "soft" }, teaches), ...(playable ? [button] : []));
+    const offer = playable ? button : make("p", { class: "soft" }, `Not available: it ${reason}.`);
+    return make("li", {}, title, make("p", { class: "soft" }, teaches), offer);
   };
   const load = async () => {
     if (list.children.length) return;
