@@ -1,5 +1,5 @@
 """The control server of `emporium up`, through which the web UI's frontends kill and start
-processes, run a load generator and play lessons.
+processes, run a load generator, play lessons and save the cluster history.
 
 It listens only on loopback, and requires the operator token, which the frontend has already
 checked.
@@ -11,6 +11,7 @@ checked.
 | the same with `"when": "never"` | only checks the request |
 | `POST /load` `{"clients"}` | sets the number of clients that buy and read |
 | `POST /scenarios` `{"number", "reading_ms"}` | plays a lesson step by step |
+| `POST /history` `{"at", "part"}` | extends the history, which the state has if N is 0 |
 """
 
 import hmac
@@ -22,6 +23,8 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Final
 
+import msgspec
+
 from emporium.core.ops.config.token_files import read_tokens
 from emporium.lab.lessons.player import LessonPlayer
 from emporium.lab.workload.load_process import LoadProcess
@@ -29,12 +32,14 @@ from emporium.local.errors import LocalError
 from emporium.local.event_file import EventReader
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST
+from emporium.roles.frontend.monitor.saved_history import HistoryKeeper, SavedHistory
 
 WAIT_S: Final = 10.0
 STOP_POLL_S: Final = 0.25
 MOST_BYTES: Final = 4_096
+MAX_HISTORY_BYTES: Final = 16 * 2**20
 REQUEST_TIMEOUT_S: Final = 15.0
-_ACTION_PATHS: Final = ("/processes", "/scenarios", "/load")
+_ACTION_PATHS: Final = ("/processes", "/scenarios", "/load", "/history")
 
 
 class Control:
@@ -43,6 +48,7 @@ class Control:
     def __init__(self, launcher: Launcher) -> None:
         self.load = LoadProcess(launcher)
         self.lessons = LessonPlayer(launcher, self.load, self._report_change)
+        self.history = HistoryKeeper()
         self._launcher = launcher
         self._changed = threading.Condition()
         self._reader = EventReader(launcher.folder.events_file)
@@ -89,6 +95,7 @@ class Control:
                 "events": self._reader.plain(),
                 "load": {"clients": self._clients},
                 "steps": list(self.lessons.steps),
+                "history": {} if after else msgspec.to_builtins(self.history.saved),
             }
 
     def act(self, action: str, target: str, when: str = "") -> None:
@@ -125,13 +132,13 @@ class _ControlHandler(BaseHTTPRequestHandler):
             self._reject(HTTPStatus.NOT_FOUND, "use GET /state with the operator token")
 
     def do_POST(self) -> None:
-        """Serve `/processes`, `/scenarios` and `/load`."""
+        """Serve the actions."""
         if not self._may():
             self._reject(HTTPStatus.UNAUTHORIZED, "the operator token is required")
         elif self.path not in _ACTION_PATHS:
             self._reject(HTTPStatus.NOT_FOUND, f"available paths: {', '.join(_ACTION_PATHS)}")
         elif (length := self._length()) is None:
-            reason = f"Content-Length must be an integer from 0 to {MOST_BYTES}"
+            reason = f"Content-Length must be an integer from 0 to {self._max_bytes()}"
             self._reject(HTTPStatus.BAD_REQUEST, reason)
         else:
             self._act(self.rfile.read(length))
@@ -144,6 +151,8 @@ class _ControlHandler(BaseHTTPRequestHandler):
                 control.act(str(wanted["action"]), str(wanted["target"]), wanted.get("when", ""))
             elif self.path == "/scenarios":
                 control.lessons.play(int(wanted["number"]), int(wanted["reading_ms"]) / 1000)
+            elif self.path == "/history":
+                control.history.add(msgspec.convert(wanted, SavedHistory))
             else:
                 control.load.run(int(wanted["clients"]))
         except (LocalError, KeyError, ValueError, TypeError) as error:
@@ -157,7 +166,10 @@ class _ControlHandler(BaseHTTPRequestHandler):
             length = int(self.headers.get("Content-Length", "0"))
         except ValueError:
             return None
-        return length if 0 <= length <= MOST_BYTES else None
+        return length if 0 <= length <= self._max_bytes() else None
+
+    def _max_bytes(self) -> int:
+        return MAX_HISTORY_BYTES if self.path == "/history" else MOST_BYTES
 
     def _reject(self, status: HTTPStatus, reason: str) -> None:
         """Respond without waiting for the body, and close the connection."""

@@ -101,9 +101,14 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         # The supervisor accepts only the tokens that are currently in the token file. Use the
         # newest token, because a rotation removes the older token first.
         token = "".join(settings.operator_tokens[:1])
-        supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
-        supervisor.ticker.start()
-        PROCESS.on_stop(supervisor.ticker.stop)
+        observer.saved = None
+        supervisor = SupervisorClient(
+            *(address, token, faults, observer.observe, observer.show_steps),
+            *(observer.take_saved, observer.to_save),
+        )
+        for ticker in (supervisor.ticker, supervisor.saver):
+            ticker.start()
+            PROCESS.on_stop(ticker.stop)
     limits = web.start_limits(settings)
     audit.start(limits, settings)
     dependencies = FrontendDependencies(
@@ -133,6 +138,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         divergence=lambda: divergence.found,
         events=events,
     )
+    observer.selling = lambda: cluster_document.health(dependencies).selling
     status = _status(settings, dependencies, cache_client, events)
     metrics.registry.register(
         ProblemCollector(lambda: cluster_document.health(dependencies).problems, settings.replica)

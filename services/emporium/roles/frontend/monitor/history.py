@@ -4,7 +4,8 @@ The longest-running frontend, the *historian*, maintains it, and the others fetc
 there. If the historian fails, the next oldest frontend takes over and adds its own recent
 observations. A new frontend copies the history, and discards its observations from startup. A
 store's first frontend starts the history once it knows the leaders. The state at that time is the
-baseline (`known`), and does not count as a change.
+baseline (`known`), and does not count as a change. Under `emporium up`, the history also outlasts
+the last frontend (`saved_history.py`).
 
 This module does no I/O. Times are passed in as Unix time in ms, and callers hold a lock.
 """
@@ -12,6 +13,7 @@ This module does no I/O. Times are passed in as Unix time in ms, and callers hol
 from collections import deque
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
@@ -23,7 +25,14 @@ MOST_CHANGES: Final = 2_048
 SAME_MS: Final = 5_000
 """The interval within which two equal changes count as one. Frontends observe the same change at
 different times, and a new historian must not add it to the history again."""
-STATES: Final[Mapping[str, str]] = {"leader": "leader", "healthy": "alive", "silent": "alive"}
+OUTAGE, RECOVERY = "outage", "recovery"
+STATES: Final[Mapping[str, str]] = {
+    "leader": "leader",
+    "healthy": "alive",
+    "silent": "alive",
+    OUTAGE: "selling",
+    RECOVERY: "selling",
+}
 """The kinds of change that make up the baseline, each mapped to the property that it sets."""
 
 
@@ -90,6 +99,24 @@ class History:
         """The baseline: the leaders and the health of each process before the first change."""
         return tuple(self._known.values())
 
+    def differing(self, states: Iterable[ObservedChange]) -> list[ObservedChange]:
+        """The leaders and health states that differ from the newest in this history."""
+        newest = {_property(each): each for each in (*self.known(), *self.changes)}
+        return [
+            each
+            for each in states
+            if (old := newest.get(_property(each))) is None
+            or (old.what, old.replica) != (each.what, each.replica)
+            or (each.what == "leader" and old.epoch != each.epoch)
+        ]
+
+    def outage_since(self) -> int:
+        """The start of the outage that has not ended yet, or 0."""
+        for each in chain(reversed(self.changes), self._known.values()):
+            if each.what in (OUTAGE, RECOVERY):
+                return each.at if each.what == OUTAGE else 0
+        return 0
+
     def expire(self, now: int) -> None:
         """Fold the changes that are older than ten minutes into the baseline."""
         while self.changes and self.changes[0].at < now - WINDOW_MS:
@@ -113,8 +140,12 @@ class History:
 
     def _remember(self, change: HistoryChange) -> None:
         if change.what in STATES:
-            replica = -1 if change.what == "leader" else change.replica
-            self._known[STATES[change.what], change.role, replica] = change
+            self._known[_property(change)] = change
+
+
+def _property(change: HistoryChange | ObservedChange) -> tuple[str, str, int]:
+    replica = -1 if change.what == "leader" else change.replica
+    return STATES.get(change.what, ""), change.role, replica
 
 
 def _numbered(observed: ObservedChange, number: int, at: int) -> HistoryChange:

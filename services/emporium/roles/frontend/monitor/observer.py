@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
 
+from emporium.core.contracts.health.leaders import NO_REPLICA
 from emporium.core.contracts.messages.frontend_reports import (
     FrontendReport,
     HistoryChange,
@@ -17,13 +18,25 @@ from emporium.core.contracts.messages.frontend_reports import (
     SalesSecond,
     ShowHistory,
 )
+from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.clock import SYSTEM, Clock
 from emporium.core.ops.errors import EmporiumError
 from emporium.roles.frontend.monitor.checks import Verdict
+from emporium.roles.frontend.monitor.controls import OF_PROCESSES
 from emporium.roles.frontend.monitor.history import History, ObservedChange
+from emporium.roles.frontend.monitor.outages import (
+    STOPPED_MS,
+    OutageWatch,
+    ended_outages,
+    merged,
+    outage,
+    paused_frontend,
+)
 from emporium.roles.frontend.monitor.peers import FRONTEND, Peers, historian
+from emporium.roles.frontend.monitor.readiness import DegradedReport
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
-from emporium.roles.frontend.monitor.sales_record import Gap, SalesRecord
+from emporium.roles.frontend.monitor.sales_record import WINDOW_MS, Gap, SalesRecord
+from emporium.roles.frontend.monitor.saved_history import SavedHistory
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 
 HEARING_MS: Final = 1_000.0
@@ -39,10 +52,8 @@ longest-running frontend, which maintains the shared history (`history.py`)."""
 _STEP_MS: Final = 1_000
 """If the wall clock moves by more than this against the monotonic clock in one tick, it has
 stepped, which means that it was set to a different time."""
-STOPPED_MS: Final = 450
-"""The write downtime after which the store counts as stopped. It is the shortest downtime that is
-recorded (`sales_record.SHORTEST_GAP_MS`) plus `REPORT_MS`, because this frontend can learn of
-another frontend's purchases that much later."""
+_STALL_MS: Final = 1_250
+"""If two ticks are further apart than this, the frontend has been paused or starved."""
 
 
 class PeerLink(Protocol):
@@ -98,13 +109,17 @@ class ClusterObserver:
         self._verdict = verdict
         self._started, self._began = clock.stamp_ms(), clock.now_ms()
         self._wall_ahead_ms = self._started - self._began
-        self._reported_at = -REPORT_MS
+        self._reported_at, self._ticked_at = -REPORT_MS, self._began
         self._lock = threading.Lock()
         self._backlog: deque[ObservedChange] = deque(maxlen=BACKLOG)
         self._seen = 0  # the number of the last processed change of the cluster view
         self._followed: tuple[int, int] | None = None  # the historian's id and start time
         self._alive: dict[tuple[str, int], bool] = {}  # frontends and caches
-        self._no_leader_since = 0
+        self.selling: Callable[[], bool] = lambda: not cluster.why_not_selling()
+        self.saved: SavedHistory | None = SavedHistory()  # None while the supervisor is asked
+        self._outages = OutageWatch(cluster, self._started)
+        self._is_historian = False
+        self._gaps: tuple[Gap, ...] = ()
         self._steps: list[dict[str, Any]] = []  # scenario steps for the next tick
 
     def observe(self, changes: Iterable[ObservedChange]) -> None:
@@ -121,16 +136,20 @@ class ClusterObserver:
         """Process new observations and reports, and return the resulting events."""
         now, stamp = self._clock.now_ms(), self._clock.stamp_ms()
         self._follow_clock(now, stamp)
+        self._follow_stall(now, stamp)
         reports = self.peers.reports(now)
         self.observe(self._view_changes(stamp))
         self.observe(self._process_changes(reports, stamp))
+        blocked = self._cannot_sell(reports)
+        self.observe(self._outages.update(stamp, self._decided_at(), blocked=blocked))
         changes = self._keep_history(reports, now, stamp)
         with self._lock:
             self.history.expire(stamp)
             self.sales.add(self.peers.own, self.meter.seconds())
             for replica, report in reports.items():
                 self.sales.add(replica, report.seconds)
-            seconds, gaps = self.sales.close(stamp)
+            seconds = self.sales.close(stamp)
+            gaps = self._update_gaps(stamp) if changes or seconds else []
             steps, self._steps = self._steps, []
         if self.peers.others and now - self._reported_at >= REPORT_MS:
             self._reported_at = now
@@ -139,16 +158,17 @@ class ClusterObserver:
 
     def stopped_since(self) -> int | None:
         """The start of the current write downtime as Unix time in ms, or None if there is none.
-        Downtime means that purchases are waiting and none is accepted or rejected, or that a group
-        has no leader."""
+        Downtime means that purchases are waiting and none is accepted or rejected, or that the
+        store cannot sell."""
         stamp = self._clock.stamp_ms()
         reports = self.peers.reports(self._clock.now_ms()).values()
         waits = [self.meter.waiting_since(), *(each.waiting_since for each in reports)]
-        decided = max([self.meter.decided_at, *(each.decided_at for each in reports)])
-        since = max(decided, min(filter(None, waits), default=stamp))
+        since = max(self._decided_at(), min(filter(None, waits), default=stamp))
         if stamp - since <= STOPPED_MS + self.cluster.store_delay_ms:
             since = stamp  # a normal wait, not downtime
-        since = min(since, self._no_leader_since or since)
+        if blocked_since := self._outages.since(stamp):
+            with self._lock:
+                since = min(since, blocked_since, self.history.outage_since() or since)
         return since if stamp - since > STOPPED_MS else None
 
     def checks(self) -> Verdict:
@@ -173,17 +193,25 @@ class ClusterObserver:
         with self._lock:
             self.sales.clock_stepped(stamp)
             self.history.clock_stepped(stamp)
-        self._no_leader_since = 0
+            self._update_gaps(stamp)
+        self._outages.restart(stamp)
         # Move this frontend's start time back with the clock. Otherwise a frontend that starts
         # after the step would appear older, and become the historian.
         self._started += min(step_ms, 0)
+
+    def _follow_stall(self, now: float, stamp: int) -> None:
+        """After a stall, the silence of the replicas was no outage. This frontend also counts as
+        new, so that it adopts the history that another frontend has continued meanwhile."""
+        is_stalled, self._ticked_at = now - self._ticked_at > _STALL_MS, now
+        if is_stalled:
+            self._outages.restart(stamp)
+            if self.peers.last_change() >= self.history.last_number:
+                self._started = stamp
 
     def _view_changes(self, stamp: int) -> list[ObservedChange]:
         changes = self.cluster.changes(self._seen)
         if changes:
             self._seen = changes[-1].number
-        led = all(self.cluster.leaders().values())
-        self._no_leader_since = 0 if led else self._no_leader_since or stamp
         # Each frontend chooses its own route to a leader, but all share the history. A `route`
         # change therefore names its frontend.
         details = {"route": f"from {FRONTEND}-{self.peers.own}"}
@@ -209,6 +237,27 @@ class ClusterObserver:
             if who in before and before[who] != now
         ]
 
+    # --- outages ---
+
+    def _cannot_sell(self, reports: dict[int, FrontendReport]) -> bool:
+        """Whether no purchase can succeed. A leader that only this frontend misses is no outage."""
+        if self.selling():
+            return False
+        led = all(self.cluster.leaders().values())
+        return led or all(isinstance(each, DegradedReport) for each in reports.values())
+
+    def _decided_at(self) -> int:
+        reports = self.peers.reports(self._clock.now_ms()).values()
+        return max([self.meter.decided_at, *(each.decided_at for each in reports)])
+
+    def _update_gaps(self, stamp: int) -> list[Gap]:
+        """Recompute the write downtime, and return the periods that are new or have grown."""
+        outages = ended_outages((*self.history.known(), *self.history.changes))
+        gaps = merged((*self.sales.gaps, *outages))
+        before = self._gaps
+        self._gaps = tuple(gap for gap in gaps if gap.end >= stamp - WINDOW_MS)
+        return [gap for gap in self._gaps if gap not in before]
+
     # --- the history ---
 
     def _keep_history(
@@ -216,46 +265,72 @@ class ClusterObserver:
     ) -> list[HistoryChange]:
         own = (self._started, self.peers.own)
         kept_by = historian(own, reports)
-        if kept_by != self.peers.own:
+        self._is_historian = kept_by == self.peers.own
+        if not self._is_historian:
             with self._lock:
                 while self._backlog and self._backlog[0].at < stamp - BACKLOG_MS:
                     self._backlog.popleft()
             return self._follow(reports[kept_by])
         with self._lock:
             if not self.history.began:
-                self._begin(now - self._began, stamp)
-                return []
+                return self._begin(now - self._began, stamp)
             backlog = list(self._backlog)
             self._backlog.clear()
             if self._followed is not None:  # take over from the previous historian
                 self._followed = None
                 backlog = self.history.missing(backlog)
                 self.history.last_number = max(self.history.last_number, self.peers.last_change())
-            return self.history.add(sorted(backlog, key=lambda each: each.at))
+            added = self.history.add(sorted(backlog, key=lambda each: each.at))
+            if not self.peers.others:
+                added += self.history.add(paused_frontend(self.history, added))
+            return added + self.history.add(self._outages.changes(self.history, stamp))
 
-    def _begin(self, age_ms: float, stamp: int) -> None:
-        """Start a history once the cluster is up, and discard the changes seen during startup."""
-        leaders = self.cluster.leaders()
-        healthy = {role: self.cluster.healthy(role) for role in leaders}
-        complete = all(leaders.values()) and all(
-            len(healthy[role]) == len(self.cluster.addresses(role)) for role in leaders
+    def _begin(self, age_ms: float, stamp: int) -> list[HistoryChange]:
+        """Continue the saved history, or start a history once the cluster is up. The changes seen
+        during startup are discarded."""
+        if age_ms < HEARING_MS:
+            return []
+        if self.saved and self.saved.part.began:
+            return self._resume(self.saved, stamp)
+        complete = not self._outages.blocked and all(
+            len(self.cluster.healthy(role)) == len(self.cluster.addresses(role)) for role in GROUPS
         )
-        if age_ms < HEARING_MS or (age_ms < BEGINNING_MS and not complete):
-            return
+        if age_ms >= BEGINNING_MS or (complete and self.saved is not None):
+            self._backlog.clear()
+            self.history.begin(stamp, self._states(stamp))
+        return []
+
+    def _resume(self, saved: SavedHistory, stamp: int) -> list[HistoryChange]:
+        """Continue a history that no frontend has maintained since `saved.at`. That time was an
+        outage, in which only the supervisor saw what happened."""
+        history = self.history
+        history.take_over(saved.part)
+        self.sales.begin(saved.part.seconds)
+        actions = history.missing(
+            each for each in self._backlog if each.what in OF_PROCESSES and each.at > history.began
+        )
         self._backlog.clear()
-        known = [
-            ObservedChange(stamp, "leader", role, leader.replica, leader.epoch)
-            for role, leader in leaders.items()
-            if leader is not None
-        ]
+        kills = (each.at for each in actions if (each.what, each.role) == ("kill", FRONTEND))
+        stopped = max(saved.at, min(kills, default=0))
+        changes = [*actions, ObservedChange(stopped, "silent", FRONTEND, self.peers.own)]
+        if not history.outage_since():
+            changes.append(outage(stopped))
+        added = history.add(sorted(changes, key=lambda each: each.at))
+        added += history.add(history.differing(self._states(stamp)))
+        return added + history.add(self._outages.changes(self.history, stamp))
+
+    def _states(self, stamp: int) -> list[ObservedChange]:
+        """The current leaders, and the health of each process."""
+        states = []
         alive = dict(self._alive) | {(FRONTEND, self.peers.own): True}
-        for role, there in healthy.items():
-            count = len(self.cluster.addresses(role))
-            alive |= {(role, replica): replica in there for replica in range(count)}
-        known += [
+        for role, leader in self.cluster.leaders().items():
+            replica, epoch = (leader.replica, leader.epoch) if leader else (NO_REPLICA, 0)
+            states.append(ObservedChange(stamp, "leader", role, replica, epoch))
+            healthy, count = self.cluster.healthy(role), len(self.cluster.addresses(role))
+            alive |= {(role, each): each in healthy for each in range(count)}
+        return states + [
             ObservedChange(stamp, "healthy" if up else "silent", *who) for who, up in alive.items()
         ]
-        self.history.begin(stamp, known)
 
     def _follow(self, report: FrontendReport) -> list[HistoryChange]:
         """Fetch the historian's new changes, or its whole history if the historian has changed."""
@@ -279,6 +354,7 @@ class ClusterObserver:
                 self.sales.begin(part.seconds)
             self.history.take_over(part)
             self._followed = kept_by
+            self._update_gaps(self._clock.stamp_ms())
             return list(self.history.after(last))
 
     def part(self, after: int) -> HistoryPart:
@@ -293,10 +369,19 @@ class ClusterObserver:
                 tuple(self.sales.seconds) if complete else (),
             )
 
+    def take_saved(self, saved: SavedHistory) -> None:
+        """Offer the supervisor's copy of the history, in case no other frontend has one."""
+        self.saved = saved
+
+    def to_save(self) -> SavedHistory | None:
+        """The whole history, if this frontend maintains it."""
+        if not (self._is_historian and self.history.began):
+            return None
+        return SavedHistory(self._clock.stamp_ms(), self.part(0))
+
     def gaps(self) -> tuple[Gap, ...]:
-        """The periods of write downtime in the last ten minutes."""
-        with self._lock:
-            return tuple(self.sales.gaps)
+        """The periods of write downtime that have ended in the last ten minutes."""
+        return self._gaps
 
     def gap_seconds(self) -> dict[str, float]:
         """The current write downtime and the longest of the last ten minutes, by metric name."""

@@ -77,22 +77,21 @@ class SalesRecord:
             if second.at > closed:
                 self._open.setdefault(second.at, {})[frontend] = second
 
-    def close(self, now: int) -> tuple[list[SalesSecond], list[Gap]]:
-        """Close the seconds that are old enough. Returns them, and the gaps that they reveal."""
+    def close(self, now: int) -> list[SalesSecond]:
+        """Close and return the seconds that are old enough, and record the gaps in them."""
         last = (now - CLOSING_MS) // SECOND_MS * SECOND_MS - SECOND_MS
         first = self.seconds[-1].at + SECOND_MS if self.seconds else last
         first = max(first, last - WINDOW_MS)
-        closed, gaps = [], list[Gap]()
+        closed = []
         for at in range(first, last + 1, SECOND_MS):
             closed.append(_sum(at, list(self._open.get(at, {}).values())))
-            gaps += self._close(closed[-1])
+            self._close(closed[-1])
         self._open = {at: each for at, each in self._open.items() if last < at < now + WINDOW_MS}
         while self.gaps and self.gaps[0].end < now - WINDOW_MS:
             self.gaps.popleft()
-        return closed, gaps
+        return closed
 
-    def _close(self, second: SalesSecond) -> list[Gap]:
-        found = []
+    def _close(self, second: SalesSecond) -> None:
         usual = self._latency(0.5) or 0.0
         shortest = min(max(SHORTEST_GAP_MS, LATENCIES_IN_GAP * usual), SURE_GAP_MS)
         shortest += self._store_delay_ms()
@@ -104,12 +103,10 @@ class SalesRecord:
         for pause in pauses:
             start = _first_wait(pause, second)
             if pause.end - start >= shortest:
-                found.append(Gap(start, pause.end))
+                self.gaps.append(Gap(start, pause.end))
             elif pause.end + _OVERTAKEN_MS >= second.at + SECOND_MS:
                 self._pauses.append(pause)
-        self.gaps.extend(found)
         self.seconds.append(second)
-        return found
 
     def _latency(self, share: float) -> float | None:
         newest = list(self.seconds)[-LATENCY_SECONDS:]

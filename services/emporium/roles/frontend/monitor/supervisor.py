@@ -1,24 +1,31 @@
 """A frontend's client for the supervisor of `emporium up`.
 
 A thread long-polls the supervisor's state: the dead and paused processes, the actions applied to
-them, and the simulated load. A store without a supervisor does not use this module.
+them, and the simulated load. Another thread saves the cluster history there (`saved_history.py`).
+A store without a supervisor does not use this module.
 """
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
 
 from emporium.core.ops.config.setting_kinds import Address
 from emporium.core.ops.errors import FaultRefused, NotServing
 from emporium.core.ops.json_client import ask_json
 from emporium.core.ops.ticker import Ticker
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
-from emporium.roles.frontend.monitor.history import ObservedChange
+from emporium.roles.frontend.monitor.history import SAME_MS, ObservedChange
+from emporium.roles.frontend.monitor.saved_history import SavedHistory
 
 OK, ACCEPTED = 200, 202
 WAIT_S: Final = 12.0
 """The timeout of a long poll. The supervisor responds within ten seconds."""
 ACT_S: Final = 10.0
 AGAIN_MS: Final = 1_000.0
+SAVE_MS: Final = 1_000.0
 
 
 class SupervisorClient:
@@ -31,18 +38,22 @@ class SupervisorClient:
         faults: FaultWatch,
         observe: Callable[[list[ObservedChange]], None],
         on_steps: Callable[[list[dict[str, Any]]], None] = lambda _: None,
+        on_saved: Callable[[SavedHistory], None] = lambda _: None,
+        to_save: Callable[[], SavedHistory | None] = lambda: None,
     ) -> None:
         """`token` is the operator token. `observe` is called with process events such as kills and
-        pauses, and `on_steps` with the steps of a running scenario."""
+        pauses, and `on_steps` with the steps of a running scenario. `on_saved` is called once with
+        the saved history, and `to_save` returns the history while this frontend maintains it."""
         self.clients = 0  # the number of simulated clients
         self.ticker = Ticker("supervisor", self._poll)
+        self.saver = Ticker("history", self._save)
+        self._on_saved, self._to_save = on_saved, to_save
+        self._sent = (0, 0)  # the number of the last saved change, and the last saved second
         self._address, self._token = address, token
         self._faults, self._observe = faults, observe
         self._on_steps, self._last_step = on_steps, 0
         self._number = 0
-        # The value is -1 until the first poll. That poll's events predate this frontend, and are
-        # skipped.
-        self._last_event = -1
+        self._last_event = -1  # until the first poll
 
     @property
     def connected(self) -> bool:
@@ -66,6 +77,21 @@ class SupervisorClient:
             pass  # the store keeps running if `emporium up` is killed
         return AGAIN_MS
 
+    def _save(self) -> float:
+        """Send the part of the history that the supervisor lacks, or all of it after a failure."""
+        (number, second), self._sent = self._sent, (0, 0)
+        if saved := self._to_save():
+            changes = tuple(each for each in saved.part.changes if each.number > number)
+            seconds = tuple(each for each in saved.part.seconds if each.at > second)
+            new = replace(saved, part=replace(saved.part, changes=changes, seconds=seconds))
+            with suppress(FaultRefused, NotServing):
+                self.act("/history", msgspec.to_builtins(new))
+                self._sent = (
+                    changes[-1].number if changes else number,
+                    seconds[-1].at if seconds else second,
+                )
+        return SAVE_MS
+
     def _take(self, state: dict[str, Any]) -> None:
         self._number = int(state["number"])
         self.clients = int(state["load"]["clients"])
@@ -76,9 +102,13 @@ class SupervisorClient:
             if self.connected:  # skip the steps from before this frontend started
                 self._on_steps(steps)
         events = state["events"]
-        if self._last_event >= 0:
-            new = [each for each in events if each["number"] > self._last_event]
-            self._observe([_change(each) for each in new])
+        if self.connected:
+            self._observe([_change(each) for each in events if each["number"] > self._last_event])
+        else:
+            # These events predate this frontend. Only a saved history can lack some of them.
+            saved = msgspec.convert(state.get("history", {}), SavedHistory)
+            self._observe([_change(e) for e in events if saved.at and e["at"] > saved.at - SAME_MS])
+            self._on_saved(saved)
         self._last_event = max([0, *(each["number"] for each in events)])
 
 

@@ -1,6 +1,7 @@
 """Frontends that keep one history together: one of them starts, another dies, all show the same."""
 
 import pytest
+from msgspec.structs import astuple
 
 from emporium.core.contracts.messages.frontend_reports import FrontendReport, ShowHistory
 from emporium.core.ops.clock import ManualClock
@@ -9,7 +10,9 @@ from emporium.roles.frontend.monitor.checks import Verdict
 from emporium.roles.frontend.monitor.history import WINDOW_MS, ObservedChange
 from emporium.roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
 from emporium.roles.frontend.monitor.peers import Peers
+from emporium.roles.frontend.monitor.readiness import DegradedReport, why_degraded
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
+from emporium.roles.frontend.monitor.saved_history import HistoryKeeper
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.view import ClusterView
 from tests.support.fakes.fake_store import FakeStore
@@ -34,6 +37,8 @@ class Frontend:
 
     def send(self, replica: int, report: FrontendReport) -> None:
         """Reports arrive at once."""
+        if why_degraded(self.observer.cluster):
+            report = DegradedReport(*astuple(report))
         if replica in self.world.frontends:
             self.world.frontends[replica].peers.receive(report, self.world.clock.now_ms())
 
@@ -70,9 +75,14 @@ class World:
             for frontend in self.frontends.values():
                 frontend.observer.tick()
 
-    def lead(self, replica: int, epoch: int) -> None:
-        """Another catalog leads."""
+    def lead(self, replica: int, epoch: int, *, failed: bool = False) -> None:
+        """Another catalog leads. Unless it has `failed`, the old leader hands over."""
         for frontend in self.frontends.values():
+            if not failed:
+                old = frontend.observer.cluster.leader("catalog")
+                frontend.connections.heartbeat(
+                    "catalog", old.replica, leading=True, epoch=old.epoch
+                )
             frontend.connections.heartbeat("catalog", replica, leading=True, epoch=epoch)
 
 
@@ -235,3 +245,99 @@ def test_sales_statistics_and_history_stay_correct_after_a_clock_step(step_ms: i
     part = late.observer.part(0)
     times = [each.at for each in (*part.known, *part.changes, *part.seconds)]
     assert max(part.began, *times) <= clock.stamp_ms()
+
+
+def lose_majority(*frontends: Frontend, lost: bool = True) -> None:
+    """The catalog's leader reports that it has lost, or regained, its majority."""
+    for frontend in frontends:
+        frontend.connections.heartbeat("catalog", 0, leading=True, reaches_majority=not lost)
+
+
+def lengths(frontend: Frontend) -> list[int]:
+    return [gap.end - gap.start for gap in frontend.observer.gaps()]
+
+
+@pytest.mark.parametrize(("ms", "expected"), [(250, []), (5_000, [5_250]), (700_000, [700_250])])
+def test_an_outage_without_purchases_is_kept_for_ten_minutes(ms: int, expected: list[int]) -> None:
+    world = World(0)
+    (frontend,) = world.frontends.values()
+    world.run(3_000)
+    lose_majority(frontend)
+    world.run(ms)
+    lose_majority(frontend, lost=False)
+    world.run(3_000)
+    assert lengths(frontend) == expected
+    world.run(WINDOW_MS)
+    assert lengths(frontend) == []
+
+
+def test_the_next_historian_ends_the_outage_that_the_first_has_started() -> None:
+    world = World(0, 1)
+    world.run(3_000)
+    lose_majority(*world.frontends.values())
+    world.run(3_000)
+    since = world.frontends.pop(0).observer.stopped_since()
+    world.run(3_000)
+    lose_majority(world.frontends[1], lost=False)
+    world.run(1_000)
+    assert [gap.start for gap in world.frontends[1].observer.gaps()] == [since]
+    assert lengths(world.frontends[1])[0] >= 5_500
+
+
+def test_a_leader_that_only_the_historian_misses_is_no_outage() -> None:
+    world = World(0, 1)
+    world.run(3_000)
+    lose_majority(world.frontends[0])
+    world.run(3_000)
+    lose_majority(world.frontends[0], lost=False)
+    world.run(3_000)
+    assert lengths(world.frontends[0]) == lengths(world.frontends[1]) == []
+
+
+@pytest.mark.parametrize(("silent_ms", "expected"), [(0, []), (1_000, [1_250])])
+def test_a_failover_counts_from_the_old_leaders_last_heartbeat(
+    silent_ms: int, expected: list[int]
+) -> None:
+    world = World(0)
+    world.run(3_000)
+    world.frontends[0].connections.heartbeat_all()
+    world.run(silent_ms)
+    world.lead(1, 2, failed=True)
+    world.run(3_000)
+    assert lengths(world.frontends[0]) == expected
+
+
+def test_a_restarted_frontend_continues_the_saved_history() -> None:
+    """It adds its absence as an outage, and the leader that was elected meanwhile."""
+    world, keeper = World(0), HistoryKeeper()
+    world.run(3_000)
+    world.lead(1, 2)
+    for _ in range(2):
+        world.run(1_000)
+        keeper.add(world.frontends[0].observer.to_save())
+    before = world.frontends.pop(0).changes()
+    world.run(5_000)
+    frontend = world.start(0)
+    frontend.observer.take_saved(keeper.saved)
+    world.lead(2, 3)
+    world.run(2_000)
+    assert frontend.changes()[:1] == before == [(1, "leader", 1)]
+    assert ("leader", 2) in [change[1:] for change in frontend.changes()]
+    assert lengths(frontend) == [5_250]
+
+
+@pytest.mark.parametrize("outages", [0, 1])
+def test_a_historian_that_was_paused_adopts_what_happened_meanwhile(outages: int) -> None:
+    """It neither erases an outage, nor takes the replicas' silence during its pause for one."""
+    world = World(0, 1)
+    world.run(3_000)
+    paused, other = world.frontends.pop(0), world.frontends[1]
+    for lost in (bool(outages), False):
+        lose_majority(other, lost=lost)
+        world.run(3_000)
+    expected = other.observer.gaps()
+    world.frontends[0] = paused
+    paused.connections.heartbeat("catalog", 1, leading=True, epoch=2)
+    world.run(2_000)
+    assert len(expected) == outages
+    assert paused.observer.gaps() == other.observer.gaps() == expected

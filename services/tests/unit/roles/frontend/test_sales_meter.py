@@ -199,7 +199,7 @@ def test_a_late_report_for_a_closed_second_is_stored_but_that_second_is_not_emit
     late = SalesSecond(T + 7_000, 5, 0, 0, 0, (), ())
     record.add(1, [late])
     assert [second.at for second in record.seconds] == [T + 7_000]
-    closed, _ = record.close(T + 12_000)
+    closed = record.close(T + 12_000)
     assert [(second.at, second.purchases) for second in closed] == [(T + 8_000, 0), (T + 9_000, 0)]
 
 

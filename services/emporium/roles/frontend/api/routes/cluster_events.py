@@ -5,7 +5,7 @@
 - `change`: one change, with its number as the event id, so that a client can resume with
   `Last-Event-ID` without missing changes.
 - `second`: the sales statistics of one second.
-- `gap`: a period of write downtime.
+- `gap`: a period of write downtime, which replaces any earlier period that it overlaps.
 - `step`: a step of the running guided scenario.
 """
 

@@ -58,7 +58,9 @@ async function getHistory() {
   while (asking) {
     try {
       expectHistory();
-      const history = await call("v1/cluster/history", having("changes", "seconds", "gaps"));
+      // The history of a frontend that has just started is empty until it has copied the store's.
+      const isWhole = (data) => having("changes", "seconds", "gaps")(data) && data.from < data.to;
+      const history = await call("v1/cluster/history", isWhole);
       takeHistory(history);
       lastSecond = performance.now();
       asking = false;
@@ -155,6 +157,7 @@ export async function follow({ history = true } = {}) {
     } catch (error) {
       if (document.hidden) continue;
       if (error.name !== "AbortError") setLink("lost");
+      lastSecond = -Infinity; // the frontend may have restarted
       await pause(500);
     }
   }

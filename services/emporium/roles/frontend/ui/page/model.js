@@ -6,6 +6,7 @@
 
 export const model = {
   cluster: null,
+  store: null, // the id of the store that the Cluster page is bound to (store.js)
   changes: [], // {number, at, what, role, id, epoch, detail}, oldest first
   seconds: [], // {at, purchases, refused, unknown, p50_ms, p99_ms}
   gaps: [], // {from, to}: nobody could buy
@@ -83,9 +84,10 @@ const ADD = {
     return true;
   },
   gap(gap) {
-    if (model.gaps.some(({ from }) => from === gap.from)) return false;
+    if (model.gaps.some(({ from, to }) => from <= gap.from && to >= gap.to)) return false;
     const oldest = storeNow() - KEPT_MS;
-    model.gaps = [...model.gaps.filter(({ to }) => to >= oldest), gap];
+    const others = model.gaps.filter(({ from, to }) => to >= oldest && (to <= gap.from || from >= gap.to));
+    model.gaps = [...others, gap].sort((one, other) => one.from - other.from);
     return true;
   },
 };

@@ -19,8 +19,11 @@ const WORDS = {
   silent: "is not responding", healthy: "is healthy", voter: "is a voter", learner: "is a learner",
   caught_up: "has caught up", behind: "is lagging", transferring: "is transferring leadership",
   shutting_down: "is shutting down", nominated: "was nominated",
+  outage: "cannot sell", recovery: "can sell again",
 };
+const RECORDING_MS = 4000; // the frontends record an outage within this time after its end
 let chosenSpan = null;
+let lastStop = null;
 
 /** A change in words. */
 export function textOf(change) {
@@ -113,8 +116,11 @@ function drawMarks({ role, id }, y, { x, start }) {
 /** The times in which nobody could buy; the last one may still go on. */
 function gapsOf({ now, start }) {
   const since = model.cluster.sales?.stopped_since;
-  const running = since ? [{ from: since, to: now }] : [];
-  return [...model.gaps, ...running].filter(({ to }) => to > start);
+  if (since) lastStop = { from: since, to: now };
+  const recorded = ({ from, to }) => from < lastStop.to && to > lastStop.from;
+  const isRunning = since || (now - lastStop?.to < RECORDING_MS && !model.gaps.some(recorded));
+  const gaps = isRunning ? [...model.gaps.filter((gap) => !recorded(gap)), lastStop] : model.gaps;
+  return gaps.filter(({ to }) => to > start);
 }
 
 function drawGaps(gaps, { x, width }, height) {
@@ -184,8 +190,8 @@ export function showTimeline() {
   const longest = Math.max(0, ...gaps.map(({ from, to }) => to - from));
   const stopped = gaps.length
     ? `${plural(gaps.length, "write outage")}, longest ${duration(longest)}`
-    : "No write downtime";
-  const text = model.whole ? stopped : "";
+    : `No write downtime${start > model.from ? ` in the last ${span / MINUTE} min` : ""}`;
+  const text = model.whole && (gaps.length || model.cluster.health.selling) ? stopped : "";
   write(byId("longest"), text);
   set(byId("longest"), "data-outages", model.whole ? gaps.length : null);
   const label = `Timeline of ${lanes.length} processes over ${duration(span)}${text && `: ${text}`}.`;
