@@ -36,12 +36,16 @@ class RunningStore:
         counts: dict[str, int] = COUNTS,
         host: str = HOST,
         demo: bool = True,
+        replaces: RunningStore | None = None,
     ) -> None:
         """Start it with its data in this folder, and with further options of `up`. Without `demo`
-        it has its edition's own items and access rules."""
+        it has its edition's own items and access rules. It gets the ports of the store that it
+        `replaces`."""
+        folder.mkdir(exist_ok=True)
         self.data = folder / "data"
         config, items = folder / "config", folder / "items"
-        config.write_text(config_text(counts).replace(HOST, host))
+        self.config = replaces.config if replaces else config_text(counts).replace(HOST, host)
+        config.write_text(self.config)
         lines = [
             f"init,{number},{STOCK},{cost},{topic},{title}\n"
             for number, (title, topic, cost) in enumerate(BOOKS, 1)
@@ -124,9 +128,9 @@ class RunningStore:
 
 
 @contextlib.contextmanager
-def running_store(folder: Path, *options: str) -> Iterator[RunningStore]:
+def running_store(folder: Path, *options: str, **more: Any) -> Iterator[RunningStore]:
     """A store that runs while the block does."""
-    store = RunningStore(folder, *options)
+    store = RunningStore(folder, *options, **more)
     try:
         yield store
     finally:

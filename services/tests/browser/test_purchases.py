@@ -63,34 +63,6 @@ def test_an_open_purchase_outlives_a_reload(
     assert len(fake.store.sales) == 1
 
 
-def test_purchases_stored_by_the_previous_release_resume(
-    browser: Browser, fake: FakeFrontend, address: str
-) -> None:
-    """The open purchase is repeated under its key, and finished ones keep their outcomes."""
-    common = {
-        "item": "1",
-        "title": "Book",
-        "quantity": 2,
-        "side": "buy",
-        "at": now_ms(),
-        "tries": 1,
-    }
-    stored = [
-        common | {"key": "a" * 32, "state": "open"},
-        common | {"key": "b" * 32, "state": "order", "number": 9, "price": 1250},
-        common | {"key": "c" * 32, "state": "refused", "reason": "the stored reason"},
-    ]
-    keep = "all => all.forEach(p => localStorage[`emporium.purchase.${p.key}`] = JSON.stringify(p))"
-    with browser.visit(address) as page:
-        page.evaluate(keep, stored)
-        page.reload()
-        ordered(page, 1)
-        page.locator("#tab-mine").click()
-        says(page, f'#view-mine [data-key="{"b" * 32}"] .total', "$25.00")
-        says(page, f'#view-mine [data-key="{"c" * 32}"]', "the stored reason")
-    assert [(each.request_id, each.quantity) for each in fake.store.sales] == [("a" * 32, 2)]
-
-
 def test_a_second_purchase_needs_the_visitors_word(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:

@@ -156,6 +156,7 @@ class ScriptedCluster:
         sales = {"purchases_per_second": 0 if self.stopped_since else self.rate}
         now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {
+            "store": "g",  # the group id in the fake heartbeats
             "replicas": [
                 *(self.replica(role, number) for role in GROUPS for number in range(3)),
                 {**cache, "leading": False, "last_heartbeat_ms": None},

@@ -300,6 +300,11 @@ class ClusterClient:
         with self._changed:
             return self._view.leaders()
 
+    def store_id(self) -> str:
+        """The store's id, or "" while it is unknown."""
+        with self._changed:
+            return self._view.store_id()
+
     def nominations(self) -> dict[str, int]:
         """Which replica this frontend nominates, by role."""
         with self._changed:

@@ -102,6 +102,7 @@ class ClusterView:
         self._nominated: dict[str, int] = {}
         self._changes: deque[ClusterChange] = deque(maxlen=REMEMBERED_CHANGES)
         self._number = 0
+        self._led_group = ""  # the group id of the catalog's last known leader
         self._now = 0.0
         self._routes = Routes((FRONTEND, first), addresses, failure_timeout_ms)
         self._diagnosis = Diagnosis(failure_timeout_ms)
@@ -267,6 +268,12 @@ class ClusterView:
         """Return the leaders by role."""
         return dict(self._leaders)
 
+    def store_id(self) -> str:
+        """The start of the catalog's group id, or "" if no replica has reported it. A restore forms
+        a new group, so this id never covers two orders with the same number."""
+        reported = (each.group for each in self.reached("catalog") if each.group)
+        return (self._led_group or next(reported, ""))[:16]
+
     def problems(self) -> tuple[Problem, ...]:
         """The links and disks that are down or slow."""
         return self._diagnosis.problems
@@ -378,6 +385,8 @@ class ClusterView:
         if leader is None or leader.replica in self._routes.avoided(role):
             leader = self._relayed(role, leader, known)
         self._leaders[role] = leader
+        if role == "catalog" and leader is not None:
+            self._led_group = leader.group
         if leader == known and (leader is None or known is None or leader.group == known.group):
             if leader is None or known is None or leader.via == known.via:
                 return []

@@ -27,6 +27,7 @@ def cluster(dependencies: FrontendDependencies) -> Document:
     clients = dependencies.controls.clients() if limits.controls else None
     now = datetime.fromtimestamp(dependencies.clock.stamp_ms() / 1000, UTC)
     return {
+        "store": client.store_id() or None,
         "replicas": replicas,
         "frontends": frontends,
         "leaders": leaders,

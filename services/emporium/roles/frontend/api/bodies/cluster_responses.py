@@ -195,6 +195,10 @@ class ClusterHealth(Struct):
 class Cluster(Struct):
     """The state of the cluster as one frontend sees it."""
 
+    store: Annotated[
+        str | None,
+        Meta(description="The store's id, or null until it is known. A restore changes it"),
+    ]
     replicas: list[Replica]
     frontends: list[Frontend]
     leaders: Annotated[Object, Meta(description="The leader's id and epoch by role, or null")]
@@ -221,10 +225,11 @@ class Cluster(Struct):
 class Change(Struct):
     """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader. `what` is
     `leader`, `silent`, `healthy`, `voter`, `learner`, `caught_up`, `behind`, `transferring`,
-    `shutting_down`, `chosen`, `nominated`, `route`, `upgrade` or a fault action. `route` means that
-    the leader is unchanged, but the frontend named in `detail` now sends the leader's requests to
-    replica `id`. `upgrade` means that the replica's deployment revision (`EMPORIUM_REVISION`) has
-    changed."""
+    `shutting_down`, `chosen`, `nominated`, `route`, `upgrade`, `outage`, `recovery` or a fault
+    action. `route` means that the leader is unchanged, but the frontend named in `detail` now sends
+    the leader's requests to replica `id`. `upgrade` means that the replica's deployment revision
+    (`EMPORIUM_REVISION`) has changed. `outage` and `recovery` have the role `store`, and enclose a
+    period in which it could not sell."""
 
     number: int
     at: Timestamp
@@ -248,9 +253,9 @@ class Second(Struct):
 
 
 class Downtime(Struct):
-    """A period of write downtime: purchases were waiting and none was accepted or rejected. The
-    shortest period that counts is three typical purchase latencies, but at least 200 ms and at most
-    1 s."""
+    """A period of write downtime: the store could not sell for 450 ms or more, or purchases were
+    waiting and none was accepted or rejected. The shortest wait that counts is three typical
+    purchase latencies, but at least 200 ms and at most 1 s."""
 
     start: Timestamp = field(name="from")
     to: Timestamp

@@ -10,6 +10,7 @@ from emporium.core.http.web.access import caller, caller_token
 from emporium.core.http.web.current import header
 from emporium.core.http.web.loop_routes import async_route
 from emporium.core.http.web.replies import Reply
+from emporium.core.ops.errors import NotServing
 from emporium.roles.frontend.api.bodies import cluster_document
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
 from emporium.roles.frontend.api.bodies.responses import Access
@@ -27,6 +28,13 @@ STREAM_HEADERS = {
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """Build the cluster routes and `/v1/access`."""
     routes = Blueprint("cluster", __name__)
+
+    @routes.before_app_request
+    def require_named_store() -> None:
+        # The web UI names the store of each order, because another store may have taken over the
+        # address since the last attempt. The error is transient, because that store may return.
+        if (wanted := header("Emporium-Store")) and wanted != dependencies.cluster.store_id():
+            raise NotServing("this frontend does not serve the store named in Emporium-Store")
 
     @routes.get("/v1/cluster")
     def show() -> Response:

@@ -88,11 +88,12 @@ export function withQuery(path, parameters) {
 /** Sends a request and returns {data, response, text}. `expected(data, response)` recognizes the store's
  * successful response to it. Throws RequestError for anything else. If a private store asks for a token
  * and the caller gave none, the request is repeated after the sign-in. */
-export async function request(path, expected, { method = "GET", body, key, token, timeoutMs } = {}) {
+export async function request(path, expected, { method = "GET", body, key, store, token, timeoutMs } = {}) {
   const headers = {};
   if (method !== "GET") headers["Emporium-Same-Origin"] = "1"; // see core/http/web/cross_site.py
   if (body) headers["Content-Type"] = "application/json";
   if (key) headers["Idempotency-Key"] = key;
+  if (store) headers["Emporium-Store"] = store; // any other store rejects the request
   const sent = token ?? credentials.token?.();
   if (sent) headers.Authorization = `Bearer ${sent}`;
   const options = { method, headers, body: JSON.stringify(body) };
@@ -102,7 +103,7 @@ export async function request(path, expected, { method = "GET", body, key, token
   if (String(data.type).startsWith(PROBLEM) && data.status === response.status) {
     if (token || !needsSignIn(data)) throw new RequestError(describe(data), data);
     await credentials.renew(sent);
-    return request(path, expected, { method, body, key, timeoutMs });
+    return request(path, expected, { method, body, key, store, timeoutMs });
   }
   const kind = response.type === "opaqueredirect" ? "a redirect" : `HTTP ${response.status}`;
   throw new RequestError(`another server responded instead of the store (${kind})`);

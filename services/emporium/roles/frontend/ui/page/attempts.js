@@ -54,9 +54,9 @@ function withoutCart({ lines, cartId }) {
 }
 
 export async function send(purchase) {
-  const { key, at } = purchase;
+  const { key, store, at } = purchase;
   try {
-    const options = { method: "POST", body: bodyOf(purchase), key };
+    const options = { method: "POST", body: bodyOf(purchase), key, store };
     const post = (token) => request("v1/orders", isOrderOf(purchase), { ...options, token });
     const { data, response } = await withToken("sell", post);
     if (response.status === 201) emit("path", { timings: timingsOf(response) });
@@ -72,8 +72,8 @@ export async function send(purchase) {
 }
 
 /** Asks for the outcome without buying. */
-export async function lookUp({ key }) {
-  const found = await callAs("read", pathTo`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
+export async function lookUp({ key, store }) {
+  const found = await callAs("read", pathTo`v1/purchases/${key}`, (data) => data.request_id === key && data.state, { store });
   const { number, reason } = found;
   if (found.state === "recorded" && Number.isInteger(number)) return { state: "order", number };
   if (found.state === "refused") return { state: "refused", rejection: { reason } };

@@ -1,22 +1,22 @@
-// The cart, which the tabs of a browser share: {id, customer, lines}. A line is {item, title,
+// The cart at this store, which the tabs of a browser share: {id, customer, lines}. A line is {item, title,
 // quantity, price, limited}, and keeps the price that the visitor saw when adding it.
 //
 // A checkout is a purchase whose `cartId` is the cart's id. The cart is locked while that purchase is
 // open, and gets a new id when it ends. One cart therefore has only one idempotency key at a time.
 
 import { newKey, storageName } from "./api.js";
-import { emit, on } from "./model.js";
+import { emit, model, on } from "./model.js";
 import { buy, purchases } from "./purchases.js";
 
 export const MAX_LINES = 100;
 export const MAX_QUANTITY = 1000000;
-const NAME = storageName("cart");
+const name = () => storageName(`cart.${model.store}`);
 
 export let cart = { id: newKey(), customer: "", lines: [] };
 
 function readStored() {
   try {
-    const stored = JSON.parse(localStorage.getItem(NAME));
+    const stored = JSON.parse(localStorage.getItem(name()));
     if (Array.isArray(stored?.lines)) cart = stored;
   } catch (error) {
     // The browser has no storage.
@@ -31,7 +31,7 @@ export function loadCart() {
 export function saveCart(changes) {
   cart = { ...cart, ...changes };
   try {
-    localStorage.setItem(NAME, JSON.stringify(cart));
+    localStorage.setItem(name(), JSON.stringify(cart));
   } catch (error) {
     // The cart lasts as long as the page.
   }
@@ -89,4 +89,4 @@ function endCheckout() {
 
 on("purchases", endCheckout);
 on("cart", endCheckout);
-addEventListener("storage", ({ key }) => key === NAME && loadCart());
+addEventListener("storage", ({ key }) => key === name() && loadCart());

@@ -3,7 +3,7 @@
 // Only a response of the store changes an order's `status`; the countdown never does. A confirmation
 // or cancellation is stored as the purchase's `intent` before it is sent, and is retried until the
 // store reports a state. `trouble` is the last error. The status `missing` means that the store no
-// longer has the order, as after a restore. `interrupted` is an intent from another frontend, which
+// longer has the order. `interrupted` is an intent from another frontend, which
 // only the visitor can repeat.
 
 import { callAs, cartsEnabled, hasScope, withToken } from "./access.js";
@@ -45,9 +45,9 @@ const isOrder = ({ key, number }) => (order) => order.number === number && order
 
 /** The order's current fields. Throws RequestError. */
 async function read(purchase) {
-  const { key, number } = purchase;
+  const { key, number, store } = purchase;
   try {
-    return orderFields(await callAs("read", pathTo`v1/orders/${number}`, isOrder(purchase), { key }));
+    return orderFields(await callAs("read", pathTo`v1/orders/${number}`, isOrder(purchase), { key, store }));
   } catch (error) {
     if (isProblem(error, "not-found")) return MISSING;
     throw error;
@@ -72,10 +72,10 @@ export async function refreshOrders() {
 
 /** Sends the intent once, and returns the fields that change. */
 async function attempt(purchase) {
-  const { key, number, intent, lines } = purchase;
+  const { key, number, intent, lines, store } = purchase;
   // The parameter protects another customer's order that has this number since a restore.
   const path = withQuery(pathTo`v1/orders/${number}/${intent}`, { request_id: key });
-  const post = (token) => call(path, isOrder(purchase), { method: "POST", token });
+  const post = (token) => call(path, isOrder(purchase), { method: "POST", store, token });
   const byKey = () => lines && !model.private && model.cluster && model.cluster.edition !== "shop";
   const done = { intent: null, trouble: null };
   try {

@@ -5,6 +5,7 @@ import { newKey } from "./api.js";
 import { linesOf } from "./attempts.js";
 import { cart, isLocked, saveCart } from "./cart.js";
 import { isBehind } from "./holds.js";
+import { model } from "./model.js";
 import { isKey, pack } from "./moving.js";
 import { keep, purchaseOf, purchases } from "./purchases.js";
 import { readItem } from "./search.js";
@@ -25,7 +26,7 @@ export function luggage() {
   addEventListener("pagehide", leaveCart);
   const open = purchases().filter(({ state }) => state === "open");
   const closed = purchases().filter(({ state }) => state !== "open");
-  return pack({ open, closed, cart });
+  return pack({ store: model.store, open, closed, cart });
 }
 
 const untitled = ({ item, quantity, price, limited }) =>
@@ -34,7 +35,7 @@ const untitled = ({ item, quantity, price, limited }) =>
 /** Only what a retry must repeat, and no title that the link's author chose. */
 function requestOf({ key, side, at, lines, customer, holdSeconds, cartId, ...plain }) {
   const wanted = lines?.length ? { lines: lines.map(untitled), customer, holdSeconds, cartId } : untitled(plain);
-  return { ...wanted, key, side, at, tries: 0, foreign: true };
+  return { ...wanted, store: model.store, key, side, at, tries: 0, foreign: true };
 }
 
 /** An `intent` would be sent, so it becomes a reminder. `number` is part of URLs. */
@@ -57,7 +58,8 @@ async function readTitles() {
   }
 }
 
-export function unpack({ open, closed = [], cart: moved }, sameSite) {
+export function unpack({ open, closed = [], cart: moved, store = model.store }, sameSite) {
+  if (store !== model.store) return; // another store has taken over that frontend's port
   const ordered = purchases().some(({ cartId }) => cartId && cartId === moved?.id);
   if (sameSite) closed.filter(({ key }) => isKey(key)).map(finished).filter(isNews).forEach(keep);
   for (const each of open) if (isKey(each.key) && !purchaseOf(each.key)) keep({ ...requestOf(each), state: "open" });

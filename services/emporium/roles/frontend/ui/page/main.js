@@ -20,6 +20,7 @@ import { loadPurchases, resume } from "./purchases.js";
 import { startScenarios } from "./scenarios.js";
 import { startShop } from "./shop.js";
 import { startGate } from "./signin.js";
+import { storeKnown } from "./store.js";
 import { startStrip } from "./strip.js";
 import { startTimeline } from "./timeline.js";
 
@@ -39,10 +40,12 @@ startAudit();
 startScenarios();
 startPanel();
 startGate();
-loadPurchases();
-loadCart();
-arrive(unpack);
-resume();
-followHolds();
+storeKnown.then(() => {
+  loadPurchases();
+  loadCart();
+  arrive(unpack);
+  resume();
+  followHolds();
+});
 setInterval(watch, 200, luggage);
 follow();

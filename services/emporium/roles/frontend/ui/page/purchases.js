@@ -1,7 +1,9 @@
 // The purchases of this browser. Each one is stored with its key before it is sent, and repeated
 // under that key until the store says what became of it: it can't buy twice.
 //
-// A purchase: {key, side, at, state, tries, ...}. A cart has `lines`, and optionally `customer`,
+// The page shows and sends only the purchases whose `store` is its own (store.js).
+//
+// A purchase: {key, store, side, at, state, tries, ...}. A cart has `lines`, and optionally `customer`,
 // `holdSeconds` and `cartId` (cart.js). A plain purchase has the fields of its one line instead.
 // `state` is `open`, `order` (with `number`, `total` and the order's `status`, see holds.js) or
 // `refused` (with `rejection`). One entry of the browser's storage for each, so that two
@@ -13,7 +15,7 @@ import { mayOrder, settingsKnown } from "./access.js";
 import { newKey, storageName } from "./api.js";
 import { lookUp, send } from "./attempts.js";
 import { pause } from "./dom.js";
-import { emit } from "./model.js";
+import { emit, model } from "./model.js";
 
 const PREFIX = storageName("purchase.");
 const REPEATED_MS = 10 * 60 * 1000; // after that only the visitor's click buys
@@ -23,9 +25,12 @@ const KEPT = 50;
 const known = new Map(); // by key; also what the browser refuses to store
 const pursued = new Set();
 
-/** All purchases, open ones first, then the newest. */
+/** The purchases at other stores, or at this store before a restore. */
+export const otherPurchases = () => [...known.values()].filter(({ store }) => store !== model.store);
+
+/** All purchases at this store, open ones first, then the newest. */
 export const purchases = () =>
-  [...known.values()].sort(
+  [...known.values()].filter(({ store }) => store === model.store).sort(
     (one, other) => (other.state === "open") - (one.state === "open") || other.at - one.at,
   );
 
@@ -66,7 +71,8 @@ export function forget(key) {
 export function buy(wanted) {
   const closed = purchases().filter((each) => !isUnfinished(each));
   for (const old of closed.slice(KEPT - 1)) forget(old.key);
-  const purchase = { ...wanted, key: newKey(), at: Date.now(), state: "open", tries: 0 };
+  for (const old of otherPurchases().sort((one, other) => other.at - one.at).slice(KEPT)) forget(old.key);
+  const purchase = { ...wanted, store: model.store, key: newKey(), at: Date.now(), state: "open", tries: 0 };
   keep(purchase);
   pursue(purchase.key);
   emit("placed");
@@ -83,6 +89,18 @@ export function repeat(key) {
   keep({ ...known.get(key), at: Date.now(), foreign: false, blocked: null, tries: 0 });
   pursue(key);
   emit("placed");
+}
+
+/** At the visitor's request, takes over the other purchases that this store has an order for, as a
+ * restored store does. Buys nothing. Resolves to their number, and throws RequestError. */
+export async function findRestored() {
+  const before = purchases().length;
+  for (const purchase of otherPurchases().filter(({ state }) => state !== "refused")) {
+    const here = { ...purchase, store: model.store, status: undefined, intent: null };
+    const outcome = await lookUp(here);
+    if (outcome.state === "order") keep({ ...here, ...outcome });
+  }
+  return purchases().length - before;
 }
 
 /** Asks until the outcome is known. */
@@ -131,7 +149,7 @@ export function loadPurchases() {
 
 /** Continues the open purchases. */
 export function resume() {
-  for (const { key, state } of known.values()) if (state === "open") takeOver(key);
+  for (const { key, state } of purchases()) if (state === "open") takeOver(key);
   emit("purchases", null);
 }
 
@@ -141,7 +159,7 @@ addEventListener("storage", ({ key, newValue }) => {
   if (newValue) takeStored(key, newValue);
   else known.delete(own);
   const taken = known.get(own);
-  if (taken?.state === "open") {
+  if (taken?.state === "open" && taken.store === model.store) {
     setTimeout(() => known.get(own) === taken && takeOver(own), ORPHANED_MS);
   }
   emit("purchases", null);
