@@ -174,6 +174,7 @@ function startLoad() {
   box.append(said);
   on("cluster", ({ load }) => {
     box.hidden = !load;
+    byId("restocking").hidden = !load?.clients;
     press(load?.clients);
   });
 }

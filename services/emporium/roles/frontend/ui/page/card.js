@@ -28,11 +28,12 @@ function showNote(card, text, state = null) {
 
 /** Only a cart can state the price. A sale to the store, or an unfinalized store, needs a plain purchase. */
 async function place(card, side) {
+  if (!card.field.reportValidity()) return; // it may have changed during the question
   const { item, title, price, limit_per_customer: limit } = card.item;
   const line = { item, title, price, quantity: card.quantity };
   if (!(await mayPlace(`Order ${count(line.quantity)} × ${title} for ${money(line.quantity * price)}?`))) return;
   for (const { key } of purchasesOf(card)) acknowledge(key);
-  if (side === "sell" || !cartsEnabled()) buy({ ...line, side });
+  if (side === "sell" || !cartsEnabled()) buy({ ...line, side, stock: card.item.stock });
   else buy({ lines: [line], side, customer: (limit && cart.customer) || undefined });
   card.said.scrollIntoView({ block: "nearest" });
 }
@@ -73,15 +74,16 @@ function add(card) {
   else showNote(card, `A cart holds at most ${MAX_LINES} different items.`, "full");
 }
 
-export function makeCard(item) {
-  const card = { item, outcomes: new Map(), root: make("li", { "data-item": item.item }) };
+/** `field` is the input of the quantity, which must be valid for any order. */
+export function makeCard(item, field) {
+  const card = { item, field, outcomes: new Map(), root: make("li", { "data-item": item.item }) };
   const button = (name, click, kind) => {
     const attributes = { type: "button", name, class: kind, click: () => click(card) };
     card[name] = make("button", attributes);
   };
-  button("buy", () => card.available && card.customer.check() && ask(card, "buy"));
-  button("add", () => card.available && add(card), "quiet");
-  button("sell", () => ask(card, "sell"), "quiet");
+  button("buy", () => card.available && field.reportValidity() && card.customer.check() && ask(card, "buy"));
+  button("add", () => card.available && field.reportValidity() && add(card), "quiet");
+  button("sell", () => field.reportValidity() && ask(card, "sell"), "quiet");
   card.edit = make("a", { class: "edit", href: `?view=item&id=${encodeURIComponent(item.item)}` }, "Edit");
   button("cart", () => show("cart", true), "link");
   card.title = make("h3");

@@ -36,17 +36,17 @@ const form = make("div", { class: "checkout" });
 function makeRow(item) {
   const row = { title: make("h3"), unit: make("p", { class: "soft" }), sum: make("p", { class: "price" }) };
   const change = () => {
-    const wanted = Math.floor(Number(row.quantity.value));
-    if (wanted >= 1) setQuantity(item, Math.min(MAX_QUANTITY, wanted));
-    row.quantity.value = lineOf(item).quantity;
+    if (!row.quantity.validity.valid) return; // the checkout reports it
+    if (row.quantity.valueAsNumber) setQuantity(item, row.quantity.valueAsNumber);
+    else remove();
   };
   const remove = () => {
-    if (isLocked()) return;
+    if (isLocked() || !lineOf(item)) return;
     announce(`Removed ${lineOf(item).title}.`);
     view.focus();
     setQuantity(item, 0);
   };
-  row.quantity = make("input", { type: "number", min: 1, max: MAX_QUANTITY, change });
+  row.quantity = make("input", { type: "number", min: 0, max: MAX_QUANTITY, required: "", change });
   row.remove = make("button", { type: "button", name: "remove", class: "quiet", click: remove }, "Remove");
   const parts = [row.title, row.sum, make("div", {}, row.quantity, row.unit), row.remove];
   row.root = make("li", { "data-item": item }, ...parts);
@@ -92,7 +92,8 @@ function show() {
 export function startCheckout() {
   const button = (name, text, kind, seconds) => {
     const click = async () => {
-      if (isLocked() || !customer.check()) return;
+      const valid = () => [...rows.values()].every(({ quantity }) => quantity.reportValidity());
+      if (isLocked() || !cart.lines.length || !valid() || !customer.check()) return;
       const { lines } = cart;
       const agreed = await mayPlace(`${seconds() ? "Hold" : "Order"} this cart for ${money(totalOf(lines))}?`);
       if (agreed && lines === cart.lines) checkOut(seconds()); // another tab may have changed it

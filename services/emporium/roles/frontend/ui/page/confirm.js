@@ -6,7 +6,7 @@ import { model } from "./model.js";
 
 const WARNING =
   "Simulated customers place real orders in this store. " +
-  "The orders are permanent, and items may sell out.";
+  "The orders are permanent. An item with fewer than 50 units is restocked with 1,000.";
 let confirmed = false;
 
 /** Returns {dialog, buttons, answer}. `answer` resolves to whether the visitor chose the button `yes`,

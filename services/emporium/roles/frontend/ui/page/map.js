@@ -1,10 +1,11 @@
 // The map: every process as a box, the way of purchases as lines. Nothing moves that wasn't measured.
 
 import { isHere, makeBox, showBox } from "./box.js";
-import { arrange, byId, count, draw, set, soon, write } from "./dom.js";
+import { arrange, byId, count, draw, patch, set, soon, write } from "./dom.js";
 import { arrangeTiers, isNarrow, lineBetween } from "./layout.js";
 import { scaleOf } from "./log.js";
 import { leaderWord, model, nameOf, on } from "./model.js";
+import { describeSides, drawLinks } from "./partition.js";
 
 const TITLES = { client: "Customers", frontend: "Frontends", cache: "Cache" };
 const LIT_MS = 6000;
@@ -15,6 +16,7 @@ const lines = new Map(); // by "from to"
 const titles = new Map(); // by role
 const under = draw("g", { "aria-hidden": "true" });
 const over = draw("g", { "aria-hidden": "true" });
+const links = draw("g", { "aria-hidden": "true" });
 let places = null;
 
 function showTitle({ role, x, y, width }, replicas) {
@@ -89,6 +91,7 @@ function showMap() {
   const width = byId("stage").clientWidth / unit;
   const narrow = isNarrow(width);
   const parts = tiersOf(cluster);
+  patch(byId("sides"), ...parts.groups.flatMap(describeSides));
   const tiers = [[parts.customer], parts.frontends, ...parts.groups, parts.caches]
     .filter((members) => members.length)
     .map((members) => ({ role: members[0].role, members, names: members.map(nameOf) }));
@@ -115,7 +118,8 @@ function showMap() {
   for (const name of boxes.keys()) if (!places.boxes.has(name)) boxes.delete(name);
   arrange(over, heads);
   showLines(ways(parts), narrow);
-  arrange(picture, [hatch, under, over, ...nodes]);
+  patch(links, ...parts.groups.flatMap((group) => drawLinks(group, places.boxes)));
+  arrange(picture, [hatch, under, links, over, ...nodes]);
 }
 
 const hatch = draw(

@@ -9,6 +9,7 @@ let current = null;
 export const isShown = (name) => current === name && !document.hidden;
 
 export function show(name, focus = false) {
+  if (current !== name) byId("views").scrollTop = 0; // the views share one scrolling box
   current = name;
   for (const each of views) {
     const chosen = each.name === name;

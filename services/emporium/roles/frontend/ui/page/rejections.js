@@ -4,13 +4,17 @@ import { linesOf } from "./attempts.js";
 import { count } from "./dom.js";
 import { money } from "./money.js";
 
-function explain({ reason = "", available, price, limit }, line, side) {
+const MAX_STOCK = 1000000000;
+
+function explain({ reason = "", available, price, limit }, line, { side, stock, quantity }) {
   switch (reason) {
     case "price_changed":
       if (price === undefined || !line) return "the price has changed";
       return `the price changed from ${money(line.price)} to ${money(price)}`;
+    case "stock_limit":
     case "out_of_stock":
-      if (side === "sell") return "stock limit reached";
+      if (side === "sell" && stock + quantity > MAX_STOCK) return `the stock cannot exceed ${count(MAX_STOCK)}`;
+      if (side === "sell") return "the store buys at most as many units as it has in stock";
       if (available === undefined) return "not enough stock";
       return available ? `only ${count(available)} left` : "sold out";
     case "customer_limit":
@@ -29,10 +33,9 @@ function explain({ reason = "", available, price, limit }, line, side) {
 }
 
 export function rejectionText(purchase) {
-  const { rejection, reason, side, cartId } = purchase;
-  if (!rejection) return reason; // the text that an earlier release stored
+  const { rejection, cartId } = purchase;
   const line = linesOf(purchase).find(({ item }) => item === rejection.item);
-  const text = explain(rejection, line, side);
+  const text = explain(rejection, line, purchase);
   if (!line && rejection.item) return `${text} (#${rejection.item})`; // an item that a line uses
   return cartId && line ? `${text} (${line.title})` : text;
 }

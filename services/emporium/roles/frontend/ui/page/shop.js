@@ -10,6 +10,7 @@ import { addView, isShown } from "./panel.js";
 import { findItems, readItem, rereadItems } from "./search.js";
 import { signInPrompt } from "./signin.js";
 import { hasOwnLimit } from "./staff/capacity.js";
+import { storeKnown } from "./store.js";
 
 const PERIOD_MS = 2500;
 const TYPING_MS = 200;
@@ -20,7 +21,7 @@ let typing = 0;
 
 const pager = (id, text) => make("button", { type: "button", id, class: "quiet", hidden: "" }, text);
 const find = make("input", { type: "search", id: "find", maxlength: 200, placeholder: "Title, topic or ID" });
-const pieces = make("input", { type: "number", id: "pieces", min: 1, max: 1000, value: 1 });
+const pieces = make("input", { type: "number", id: "pieces", min: 1, max: 1000, value: 1, required: "" });
 const fields = make("div", { class: "fields" });
 const list = make("ul", { class: "items" });
 const previous = pager("previous", "Previous page");
@@ -29,7 +30,7 @@ const progress = make("p", { class: "said", id: "progress", role: "status" }, "L
 const nothing = make("p", { class: "said", id: "nothing", role: "status" });
 const view = make("div", { class: "shop" });
 
-const quantity = () => Math.min(1000, Math.max(1, Math.floor(Number(pieces.value)) || 1));
+const quantity = () => (pieces.validity.valid ? pieces.valueAsNumber : null);
 
 /** Why a page is empty, as [state, text]. */
 function emptiness({ text, after }) {
@@ -44,7 +45,7 @@ function showCards() {
 
 function showPage() {
   const { items, next } = shown.page;
-  cards = new Map(items.map((item) => [item.item, cards.get(item.item) ?? makeCard(item)]));
+  cards = new Map(items.map((item) => [item.item, cards.get(item.item) ?? makeCard(item, pieces)]));
   for (const item of items) showCard(cards.get(item.item), item, quantity());
   arrange(list, [...cards.values()].map(({ root }) => root));
   report(nothing, ...(items.length ? [null, ""] : emptiness(query)));
@@ -70,6 +71,7 @@ async function readItems() {
   try {
     const page = await (again ? rereadItems(asked, shown.page, abandoned) : findItems(asked, abandoned));
     page.items = await withRoomStock(page.items);
+    await storeKnown; // a purchase needs the store's id
     if (abandoned()) return;
     if (shown && !again && page.items.length) announce(`Showing ${plural(page.items.length, "item")}.`);
     shown = { query, page };
