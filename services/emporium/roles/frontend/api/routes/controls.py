@@ -9,7 +9,7 @@ from emporium.core.ops.errors import BadRequest, NotServing
 from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
 from emporium.roles.frontend.dependencies import FrontendDependencies
-from emporium.roles.frontend.ui.lessons import LESSONS
+from emporium.roles.frontend.ui.lessons import LESSONS, Lesson
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
@@ -65,14 +65,15 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 def _add_scenarios(routes: Blueprint, dependencies: FrontendDependencies) -> None:
     controls, limits = dependencies.controls, dependencies.limits
 
+    def describe(lesson: Lesson) -> responses.Scenario:
+        reason = controls.unmet(lesson)
+        playable = not reason
+        return responses.Scenario(lesson.number, lesson.name, lesson.teaches, playable, reason)
+
     @routes.get("/v1/scenarios")
     def list_scenarios() -> Response:
         web.parameters()
-        scenarios = [
-            responses.Scenario(each.number, each.name, each.teaches, not reason, reason)
-            for each, reason in zip(LESSONS, map(controls.unmet, LESSONS), strict=True)
-        ]
-        return web.answer(scenarios, HTTPStatus.OK, NO_STORE)
+        return web.answer([describe(each) for each in LESSONS], HTTPStatus.OK, NO_STORE)
 
     @routes.post("/v1/scenarios/<number>")
     def play_scenario(number: str) -> Response:
