@@ -134,7 +134,7 @@ def show(**context: object) -> str:
 
 def reject(cart: Cart, message: str) -> ResponseReturnValue:
     """Show the form again with its selection. A latecomer costs only this one request."""
-    if not cart.orders and "attempt" not in cookie:
+    if not cart.orders and "attempt" not in cookie and "_noscript" not in request.form:
         return show(cart=cart, chosen=selection(), messages=[message]), 409
     flash(message)
     return redirect(f"/orders?{urlencode(selection())}", 303)
@@ -194,10 +194,18 @@ def order() -> ResponseReturnValue:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
             return reject(cart, problem)
-    for item, held in cart.prices.items():
-        if request.form.get(f"_price_{item}", held, int) < held:
+    for item, price in cart.prices.items():
+        if request.form.get(f"_price_{item}", price, int) < price:
             return reject(cart, rejections.new_price(item, cart))
-    return show_hold(cart, 200, 1)  # after a longer delay, Back would return to this page
+    if "_noscript" in request.form:  # history.js spares the other browsers this request
+        return redirect("/held", 303)
+    return held()
+
+
+@page.get("/held")
+def held() -> ResponseReturnValue:
+    """Show a new hold, and continue. After a longer delay, Back would return to this page."""
+    return show_hold(g.get("cart") or load_cart(), 200, 1)
 
 
 def show_hold(cart: Cart, status: int, seconds: int) -> ResponseReturnValue:

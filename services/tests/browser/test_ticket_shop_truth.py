@@ -1,6 +1,7 @@
 """The example shop's pages tell a buyer the truth about their tickets and their money."""
 
 import re
+import threading
 import uuid
 from contextlib import closing
 
@@ -228,16 +229,16 @@ def test_the_form_offers_what_the_limit_leaves(sale, path):
 
 @pytest.mark.parametrize("scripts", [True, False])
 def test_back_and_the_forms_address_show_the_order(sale, scripts):
-    """Stripe is slow, so the buyer leaves the form's response through a link."""
+    """Stripe is slow, so the buyer leaves the form's response for another page."""
     sale.page = page = sale.new_page(java_script_enabled=scripts)
-    page.route("**/pay", lambda route: route.fulfill(status=204))
+    fake, over = sale.shop.stripe.app.wsgi_app, threading.Event()
+    sale.shop.callback(over.set)
+    sale.shop.stripe.app.wsgi_app = lambda *request: over.wait() and fake(*request)
     sale.open()
-    sale.choose(Saturday=1)
-    page.wait_for_selector("[data-state=held]")
-    page.get_by_role("link", name="Your orders").click()
-    page.get_by_role("link", name="Pay now").wait_for()
-    page.go_back()
-    assert page.locator("[data-state=held]").count() == 1
+    with page.expect_request("**/pay"):
+        sale.choose(Saturday=1)
+    sale.open("/orders")
+    assert 'data-state="held"' in page.go_back().text()
     sale.open("/cart")
     assert page.locator("[data-state=held]").count() == 1
 

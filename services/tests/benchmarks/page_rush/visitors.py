@@ -233,6 +233,7 @@ class Visitors:
         form = page.forms.get("/cart", {}) | {TICKET: str(buyer.quantity)}
         if self._random.random() >= NO_SCRIPT:  # the page's script sets this cookie on submit
             buyer.cookies[f"new-buyer-{uuid.uuid4()}"] = "1"
+            form.pop("_noscript", None)
         _, answer, refresh = yield from self._open(buyer, f"{self._shop}/cart", form)
         buyer.states = answer.states
         if HELD in answer.states or answer.says_sold_out:
