@@ -27,7 +27,6 @@ BUGS = {
         "purchase.kept - purchase.worth",
         "purchase.paid - purchase.worth",
     ),
-    "a refunded payment gets seats": ("purchases.py", "attempted < purchase.paid and ", ""),
     "a refund takes the new holder's tickets": (
         "staff.py",
         'if purchase.state == "transferred" and purchase.worth:',

@@ -201,7 +201,8 @@ class Simulation:
         self._open(buyer, "/release", buyer.form | {"_": "1"})
 
     def expire(self, _):
-        for hold in self.store.orders(state="held")[:1]:
+        """All holds expire, because the store's clock would soon reach a remaining deadline."""
+        for hold in self.store.orders(state="held"):
             self.temporary.expire_hold(hold.number)
 
     def time_out(self, buyer):
