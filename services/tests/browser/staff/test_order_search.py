@@ -80,6 +80,21 @@ def test_a_part_of_a_title_finds_the_orders_of_more_items_than_fit_a_request(bro
         assert page.input_value("#item") == "oPERa"
 
 
+def test_an_exact_title_finds_only_its_item_and_a_failed_search_is_not_empty(browser, store):
+    days = [order(store, new_item(store, title=f"Day {day}"))["number"] for day in (1, 10)]
+    with signed_in(browser, store, "view=orders", "read") as page:
+        page.route("**/v1/items?*", lambda route: route.abort())
+        enter(page, item="Day")
+        page.keyboard.press("Enter")
+        page.wait_for_selector("#item:invalid")
+        page.unroute("**/v1/items?*")
+        page.keyboard.press("Enter")
+        shows(page, *days[::-1])
+        search(page, days[0], item="day 1")
+        page.locator("footer a:not([href*='item='])").click()
+        shows(page, *days[::-1])
+
+
 def test_a_download_has_the_rows_titles_and_times_of_its_page(browser, store):
     """The text is an order's number, and also a customer's id."""
     item = new_item(store, title='=Gala, "late"')

@@ -3,7 +3,7 @@
 import { callAs } from "../access.js";
 import { having, isProblem, noSuchOrder, pathTo, withQuery } from "../api.js";
 import { inBatches } from "./guests.js";
-import { idsNamed } from "./titles.js";
+import { itemsNamed } from "./titles.js";
 
 const PAGE_ORDERS = 25;
 
@@ -41,7 +41,7 @@ async function readPage(queries, before, goesOn) {
  * that finds nothing, or with `part`, is every customer searched for it. The `numbered` order comes first, and ignores
  * the other filters. */
 export async function findOrders({ q, part, item, title, state, before }, goesOn) {
-  const batches = title ? inBatches(await idsNamed(title)).map(String) : [item];
+  const batches = title && !item ? inBatches((await itemsNamed(title)).map((each) => each.item)).map(String) : [item];
   if (!batches.length) return { orders: [] };
   const read = async (...filters) => {
     const queries = filters.flatMap((filter) => batches.map((ids) => ({ ...filter, item: ids, state })));

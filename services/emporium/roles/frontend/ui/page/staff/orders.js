@@ -4,6 +4,7 @@
 import { hasScope } from "../access.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money, totalOf } from "../money.js";
+import { folded } from "../search.js";
 import { commandHint } from "./command.js";
 import { orderExport } from "./export.js";
 import { itemSuggestions } from "./item-fields.js";
@@ -11,7 +12,7 @@ import { keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { findOrders } from "./order-search.js";
 import { badge, button, empty, heading, pageHead, paragraph, searchForm, table } from "./parts.js";
-import { idsNamed, isId, MAX_NAMED, titleCache } from "./titles.js";
+import { isId, itemsNamed, MAX_NAMED, titleCache } from "./titles.js";
 
 const FIRST_LINES = 2;
 const ITEM_HINT = "Enter a part of an item's title, or ids separated by commas.";
@@ -52,13 +53,17 @@ function nothing({ q, item, title, state, before }) {
   );
 }
 
-/** The filter for the text in the field Item, as {item} or {title}, or else a {problem}. */
+/** The filter for the text in the field Item, as {item} or {title}, or else a {problem}. The one item with
+ * exactly this id or title wins, and the `title` beside it lets the page offer the others. */
 async function itemFilter(text) {
   if (!text) return {};
-  const named = await idsNamed(text).catch(() => []);
+  const named = await itemsNamed(text);
+  const byId = named.filter(({ item }) => item === text);
+  const exact = byId.length ? byId : named.filter(({ title }) => folded(title) === folded(text));
+  if (named.length > 1 && exact.length === 1) return { item: exact[0].item, title: text };
   if (named.length > MAX_NAMED) return { problem: `More than ${MAX_NAMED} items match. Enter more of the title.` };
   if (named.length > 1) return { title: text };
-  const ids = named.length ? named : text.split(/\s*,\s*/).filter(Boolean);
+  const ids = named.length ? [named[0].item] : text.split(/\s*,\s*/).filter(Boolean);
   return ids.every(isId) ? { item: ids.join() } : { problem: ITEM_HINT };
 }
 
@@ -76,9 +81,11 @@ function filterForm({ q: text, item, title, state }) {
   const options = ["", ...STATES].map((value) => make("option", { value, selected: value === state && "" }, capitalized(value || "any state")));
   const states = make("select", { id: "state", "aria-label": "State", change: () => states.form.requestSubmit() }, ...options);
   const search = async (q) => {
-    const { problem = "", ...filter } = name.value === name.defaultValue ? { item, title } : await itemFilter(name.value.trim());
+    const failed = (error) => ({ problem: `Could not search the items: ${error.message}.` });
+    const { problem = "", ...filter } = name.value === name.defaultValue ? { item, title } : await itemFilter(name.value.trim()).catch(failed);
     name.setCustomValidity(problem);
     if (name.reportValidity()) go(urlOf("orders", { q, ...filter, state: states.value }));
+    else name.form.noValidate = true; // so that the same text can be tried again
   };
   return { root: searchForm("Number, reference or customer", text, 128, search, name, list, states), showItem };
 }
@@ -110,7 +117,8 @@ export function ordersPage({ q = "", part, item = "", title = "", state = "", be
     exporting.hidden = !orders.length;
     const link = (text, changes) => linkTo("orders", { ...filters, part: isPart && 1, ...changes }, text, { class: "button quiet" });
     const wider = q && !isPart && link("Search all customers for this text", { part: 1, before: null });
-    patch(pages, ...[wider, before && link("Newest orders", { before: null }), next && link("Older orders", { before: next })].filter(Boolean));
+    const similar = item && title && link("Search all items with this text", { item: null, before: null });
+    patch(pages, ...[wider, similar, before && link("Newest orders", { before: null }), next && link("Older orders", { before: next })].filter(Boolean));
   });
   const selling = commandHint("Sell at the door", "The command confirms an order at once, and collects no money. The item must be on sale.");
   selling.show(hasScope("sell") ? [`buy ${isOneItem ? item : "ITEM"}:1 --customer NAME`] : []);

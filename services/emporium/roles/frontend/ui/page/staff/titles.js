@@ -23,16 +23,16 @@ export function titleCache() {
   return { titleOf: (id) => titles.get(id) ?? id, read };
 }
 
-/** The ids of the items whose id is this text, or whose title has all its words. It stops after `MAX_NAMED`. */
-export async function idsNamed(text) {
+/** The items whose id is this text, or whose title has all its words. It stops after `MAX_NAMED`. */
+export async function itemsNamed(text) {
   const words = folded(text).split(/\s+/);
   const isNamed = ({ item, title }) => item === text || words.every((word) => folded(title).includes(word));
-  const ids = [];
+  const items = [];
   let after = null;
   do {
     const page = await findItems({ text, after }, () => false);
-    ids.push(...page.items.filter(isNamed).map(({ item }) => item));
+    items.push(...page.items.filter(isNamed));
     after = page.next;
-  } while (after && ids.length <= MAX_NAMED);
-  return ids;
+  } while (after && items.length <= MAX_NAMED);
+  return items;
 }
