@@ -13,6 +13,7 @@ from functools import partial
 from heapq import merge
 from itertools import groupby
 from typing import Final
+from zlib import crc32
 
 from emporium.core.contracts.messages.events import (
     CANCELLED,
@@ -36,7 +37,7 @@ MAX_EXAMINED: Final = 16_384
 _BITS: Final = {HELD: 1, CONFIRMED: 2, CANCELLED: 4, EXPIRED: 8}
 """An order has the bit of every state that it has entered. A later state has a higher bit."""
 _BUCKETS: Final = 4_096
-_NUMBERS: Final = 2**32
+_NUMBER_BITS: Final = 32
 
 
 def is_indexed(wanted: OrderFilter) -> bool:
@@ -52,7 +53,7 @@ class OrderIndex:
         self._states = bytearray(1)  # by order number
         self._items = defaultdict[str, array[int]](partial(array, "I"))
         # A dict with an entry for each reference would take 20 times the memory. Each bucket has
-        # sorted entries instead: 32 bits of a reference's hash, followed by an order number.
+        # sorted entries instead: a reference's 32-bit hash, followed by an order number.
         self._references = defaultdict[int, array[int]](partial(array, "Q"))
 
     def extend(self, position: int) -> bool:
@@ -117,8 +118,8 @@ def _reference_of(wanted: OrderFilter) -> str:
 
 def _place_of(reference: str) -> tuple[int, int]:
     """A reference's bucket, and the value to which its entries add their order number."""
-    rest, bucket = divmod(hash(reference), _BUCKETS)
-    return bucket, rest % _NUMBERS * _NUMBERS
+    hashed = crc32(reference.encode())
+    return hashed % _BUCKETS, hashed << _NUMBER_BITS
 
 
 def _listed(entries: Sequence[int], among: range, base: int = 0) -> Iterator[int]:
