@@ -22,7 +22,7 @@ from admission import BuyerCookies
 from billing import check_key_secret, hold_key, session_of
 from common import HOLD_SECONDS, SHOP_URL, TOPIC, check_currency, decided, key_for, store, store_id
 from offers import ticket_types
-from purchases import is_ours, purchase_of, release, settle_session
+from purchases import is_ours, purchase_of, release, settle, settle_session
 from staff import commands
 from storefront import page
 
@@ -41,7 +41,7 @@ app.config.update(
     PERMANENT_SESSION_LIFETIME=365 * 24 * 3600,
 )
 app.session_interface = BuyerCookies()
-app.before_request(watcher.start)
+app.before_request(watcher.start)  # gunicorn.conf.py does not wait for a request
 app.register_blueprint(page)
 app.register_blueprint(commands)
 app.jinja_env.get_template("shop.html")  # or each of the first requests would compile it
@@ -77,8 +77,11 @@ def checkout(checkout_id: str) -> ResponseReturnValue:
         return {"error": order.reason, "item": order.item}, 409
     if order.state != "held":
         return {"order": order.number, "error": order.state}, 409
-    if not (session := session_of(order, reference)) or session.status == "expired":
-        release(purchase_of(order))
+    session = session_of(order, reference)
+    # The hold may have ended while Stripe was creating the page.
+    purchase = purchase_of(store.order(order.number), session)
+    if not session or session.status == "expired" or not purchase.is_payable:
+        (settle if session else release)(purchase)
         return {"order": order.number, "error": "not_payable"}, 409
     return {"order": order.number, "url": session.url or session.success_url}
 

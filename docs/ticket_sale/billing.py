@@ -43,6 +43,11 @@ def closes_at(order: Order) -> int:
     return timestamp(order.committed_at) + PAY_SECONDS
 
 
+def is_lasting(error: stripe.StripeError) -> bool:
+    """Whether a retry of the request would get the same error."""
+    return isinstance(error, stripe.InvalidRequestError) or REPLAYED in error.headers
+
+
 def session_parameters(order: Order, reference: str) -> dict:
     """Describe the payment page. Stripe compares a retry's parameters, so none uses the clock."""
     line_items = [

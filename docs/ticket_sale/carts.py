@@ -8,11 +8,13 @@ from collections.abc import Iterable
 from dataclasses import replace
 from time import time
 
+from stripe.checkout import Session
+
 from emporium import Line, Order, Refused
 
 from billing import closes_at, find_session, hold_key, is_checkout, read_session, session_of
 from common import HOLD_SECONDS, decided, key_for, store, timestamp
-from purchases import Purchase, abandon, purchase_of, quantities, settle
+from purchases import Purchase, abandon, purchase_of, quantities, reread, settle
 
 CHANGE_SECONDS = 600  # each change starts a new hold, so changes must end
 MAX_CHECKOUTS = 20  # so must renewals while Stripe keeps failing
@@ -21,6 +23,13 @@ MAX_CHECKOUTS = 20  # so must renewals while Stripe keeps failing
 def label(order: Order) -> str:
     """Names an order outside the store. A restored store can reuse its number."""
     return f"{order.number} {order.committed_at}"
+
+
+def _settled(purchase: Purchase, session: Session | None, *, is_new: bool, audit: bool) -> Purchase:
+    """Settle a purchase with its session. The watcher cannot close a page that does not exist yet,
+    so the order of a new page is read again: it may have ended while Stripe was creating it."""
+    purchase = replace(purchase, session=session)
+    return settle(reread(purchase) if is_new else purchase, audit=audit, strict=False)
 
 
 class Cart:
@@ -48,7 +57,7 @@ class Cart:
         self.orders = list({x.number: x for each in purchases for x in each.own}.values())
         self.version = key_for(f"orders {sorted((x.number, x.state) for x in self.orders)}")
         # Orders by staff have no payment page.
-        held = [each for each in purchases if each.state == "held" and is_checkout(each.checkout)]
+        held = [each for each in purchases if each.state == "held" and each.has_checkout]
         self.current = held[0] if held else None
         self.hold = self.current and self.current.order
         self.checkouts = list(filter(is_checkout, self.current.own)) if held else []
@@ -70,7 +79,7 @@ class Cart:
             if known == "" or not is_checkout(checkout) or is_queued or (is_plain and not audit):
                 continue
             session = read_session(known) if known else find_session(checkout)
-            self._update(index, settle(replace(purchase, session=session), audit=audit))
+            self._update(index, _settled(purchase, session, is_new=not known, audit=audit))
 
     def _update(self, index: int, purchase: Purchase) -> None:
         self.session_ids[label(purchase.checkout)] = purchase.session.id if purchase.session else ""
@@ -115,7 +124,7 @@ class Cart:
             self.renew()
         if self.hold and not self.current.session:
             session = session_of(self.current.checkout, strict=True)
-            purchase = settle(replace(self.current, session=session), audit=False)
+            purchase = _settled(self.current, session, is_new=True, audit=False)
             index = self.purchases.index(self.current)
             self._update(index, purchase if purchase.session else abandon(purchase))
 

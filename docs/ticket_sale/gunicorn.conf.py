@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 from pathlib import Path
 
 from gunicorn.arbiter import Arbiter
@@ -38,3 +39,8 @@ def post_fork(server: Arbiter, worker: Worker) -> None:
     """Answer forms in their order of arrival, a few at a time."""
     if server.LISTENERS[0] not in worker.sockets:
         worker.cfg.set("threads", cart_threads)
+
+
+def post_worker_init(_worker: Worker) -> None:
+    """Close payment pages after a restart too, even if no request arrives."""
+    sys.modules["watcher"].start()

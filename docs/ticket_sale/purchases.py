@@ -5,12 +5,13 @@ staff's commands all act on that result. `settle` does whatever the result still
 run at any time, repeatedly and concurrently.
 """
 
+import logging
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
-from stripe import Refund
+from stripe import Refund, StripeError
 from stripe.checkout import Session
 
 from emporium import Line, Order, Refused, StoreError
@@ -69,12 +70,17 @@ class Purchase:
         return {item: units for item, units in net.items() if units}
 
     @property
+    def has_checkout(self) -> bool:
+        """Whether the buyer's page made the order. Otherwise someone else may have paid for it."""
+        return billing.is_checkout(self.checkout)
+
+    @property
     def is_payable(self) -> bool:
         """Whether the buyer still has the tickets that the payment page charges for. The JSON
         checkout cannot show a new page, so it keeps its page, and the excess is refunded."""
         is_same = {*self.order.lines} == {*self.checkout.lines}
         is_active = self.state in {"held", "confirmed"}
-        return is_active and (is_same or not billing.is_checkout(self.checkout))
+        return is_active and (is_same or not self.has_checkout)
 
     @property
     def is_pending(self) -> bool:
@@ -101,6 +107,11 @@ class Purchase:
     def worth(self) -> int:
         """The price of the issued tickets, whoever holds them."""
         return self.order.total if self.order.state == "confirmed" else 0
+
+    @property
+    def owed(self) -> int:
+        """The amount that the shop has yet to pay back."""
+        return max(self.kept - self.worth, 0)
 
     @property
     def difference(self) -> str:
@@ -165,20 +176,21 @@ def is_ours(session: Session) -> bool:
     return bool(is_named or paid_by(session))
 
 
-def settle_session(session: Session, *, audit: bool = True) -> Purchase | None:
+def settle_session(session: Session, *, audit: bool = True, strict: bool = True) -> Purchase | None:
     """Settle one of our sessions. None means that its order is lost, and that no money is kept."""
     if purchase := paid_by(session):
-        return settle(purchase, audit=audit)
+        return settle(purchase, audit=audit, strict=strict)
     is_paid = session.payment_status == "paid"
     if is_paid and billing.refunded(billing.refunds_of(session)) < session.amount_total:
         raise StoreError(f"no order matches {session.id}; check KEY_SECRET and recent restores")
     return None
 
 
-def settle(purchase: Purchase, *, audit: bool = True) -> Purchase:
+def settle(purchase: Purchase, *, audit: bool = True, strict: bool = True) -> Purchase:
     """Close a page whose tickets are gone, release a hold whose payment has failed, issue paid
     tickets, and refund the rest. Without `audit`, tickets that match their payment cost no request
-    to Stripe, so the result lacks any refunds from its Dashboard."""
+    to Stripe, so the result lacks any refunds from its Dashboard. Without `strict`, a refund that
+    Stripe keeps rejecting stays `owed` and raises nothing, so that a page can show it."""
     if purchase.session and not purchase.is_payable:
         purchase = replace(purchase, session=billing.close(purchase.session))
     if purchase.session and billing.has_failed(purchase.session):
@@ -195,10 +207,16 @@ def settle(purchase: Purchase, *, audit: bool = True) -> Purchase:
     if attempted < purchase.paid and order.state == "expired" and not order.replaced_by:
         exchange(order, order.lines)
         purchase = confirm(reread(purchase))
-    if purchase.kept > purchase.worth and attempted == purchase.refunded:
-        billing.pay_back(purchase.session, purchase.kept - purchase.worth, attempted)
-        return settle(reread(purchase))  # check the result, because a refund can fail
-    return purchase
+    if not purchase.owed or attempted != purchase.refunded:
+        return purchase
+    try:
+        billing.pay_back(purchase.session, purchase.owed, attempted)
+    except StripeError as error:
+        if strict or not billing.is_lasting(error):
+            raise
+        logging.getLogger(__name__).warning("%s: %s", purchase.session.id, error)
+        return purchase
+    return settle(reread(purchase), strict=strict)  # check the result, because a refund can fail
 
 
 def abandon(purchase: Purchase) -> Purchase:

@@ -314,7 +314,8 @@ def paid() -> ResponseReturnValue:
         if session_id in cookie.get("sessions", {}).values():
             return redirect("/orders", 303)  # which shows the tickets even without Stripe
         raise
-    if session and is_ours(session) and (purchase := settle_session(session, audit=not number)):
+    is_known = session and is_ours(session)
+    if is_known and (purchase := settle_session(session, audit=not number, strict=False)):
         return show(purchases=[purchase])
     if session_id:
         flash("We have no order for that payment. If you were charged, please contact us.")

@@ -7,6 +7,8 @@ import time
 from functools import cache
 from pathlib import Path
 
+from emporium import CursorInvalidError
+
 from admission import HOLDS_FILE
 from billing import sessions
 from common import store
@@ -39,11 +41,11 @@ def watch() -> None:
                 cursor = close_pages(cursor)
             except Exception as error:  # noqa: BLE001 - nothing would restart this thread
                 logging.getLogger(__name__).warning("cannot close payment pages: %r", error)
-                cursor = ""
+                cursor = "" if isinstance(error, CursorInvalidError) else cursor
             time.sleep(POLL_SECONDS)
 
 
 @cache
 def start() -> None:
-    """Start this process's thread. Call it in a request, because a fork would lose the thread."""
+    """Start this process's thread. Call it in a worker, because a fork would lose the thread."""
     threading.Thread(target=watch, daemon=True).start()

@@ -142,6 +142,43 @@ def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store,
     assert list(map(shop.refunds, paid)) == [[200], [], [100], [200]]
 
 
+def test_a_page_that_stripe_opens_during_a_call_off_is_closed(store, shop):
+    """The feed has the cancellation before Stripe has a page that could be closed."""
+    create = shop.stripe.new
+
+    def cancel_first(prefix, kind, **fields):
+        if kind == "checkout.session":
+            store.cancel(store.orders()[-1].number)
+        return create(prefix, kind, **fields)
+
+    with mock.patch.object(shop.stripe, "new", cancel_first):
+        cart = shop.cart()
+        cart.settle(paying=True)
+        assert not cart.hold
+        assert shop.checkout("bob", seat=1) == "not_payable"
+    assert [each["status"] for each in shop.stripe.sessions.values()] == ["expired"] * 2
+
+
+def test_a_refund_that_stripe_rejects_is_shown_and_blocks_no_page(store, shop):
+    """The webhook and `reconcile` still report it."""
+    shop.cart()
+    session = shop.pay(shop.stripe.sessions[shop.page().id])
+    assert shop.notify(session) == 200
+    store.cancel(1)
+    browser, url = shop.app.test_client(), shop.environment["SHOP_URL"]
+    with browser.session_transaction(base_url=url) as cookie:
+        cookie["customer"] = "web:ada"
+    rejecting = {"create_refund": lambda: shop.stripe.fail("The charge is disputed.")}
+    with mock.patch.dict(shop.stripe.app.view_functions, rejecting):
+        paths = "/orders", f"/paid?session={session['id']}"
+        pages = [browser.get(path, url).text for path in paths]
+        assert all('class="row owed"' in each for each in pages)
+        assert 'action="/cart"' in pages[0]
+        assert (shop.notify(session), shop.staff("reconcile")) == (503, 1)
+    assert 'class="row owed"' not in browser.get("/orders", url).text
+    assert shop.refunds(session) == [100]
+
+
 def test_a_saved_error_blocks_no_buyer(store, shop):
     """The expiry of a session behind the error leaves the renewed hold alone."""
     with shop.failing_once():
