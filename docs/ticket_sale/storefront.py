@@ -199,13 +199,13 @@ def order() -> ResponseReturnValue:
             return reject(cart, rejections.new_price(item, cart))
     if "_noscript" in request.form:  # history.js spares the other browsers this request
         return redirect("/held", 303)
-    return held()
+    return show_hold(cart, 200, 1)  # after a longer delay, Back would return to this page
 
 
 @page.get("/held")
 def held() -> ResponseReturnValue:
-    """Show a new hold, and continue. After a longer delay, Back would return to this page."""
-    return show_hold(g.get("cart") or load_cart(), 200, 1)
+    """Show the form's result to a browser without scripts."""
+    return show_hold(load_cart(), 200, 1)
 
 
 def show_hold(cart: Cart, status: int, seconds: int) -> ResponseReturnValue:
