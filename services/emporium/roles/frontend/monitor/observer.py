@@ -30,7 +30,7 @@ from emporium.roles.frontend.monitor.outages import (
     ended_outages,
     merged,
     outage,
-    paused_frontend,
+    paused_outages,
 )
 from emporium.roles.frontend.monitor.peers import FRONTEND, Peers, historian
 from emporium.roles.frontend.monitor.readiness import DegradedReport
@@ -142,6 +142,8 @@ class ClusterObserver:
         self.observe(self._process_changes(reports, stamp))
         blocked = self._cannot_sell(reports)
         self.observe(self._outages.update(stamp, self._decided_at(), blocked=blocked))
+        if blocked and not reports:
+            self._defer_to_peers()
         changes = self._keep_history(reports, now, stamp)
         with self._lock:
             self.history.expire(stamp)
@@ -207,6 +209,16 @@ class ClusterObserver:
             self._outages.restart(stamp)
             if self.peers.last_change() >= self.history.last_number:
                 self._started = stamp
+
+    def _defer_to_peers(self) -> None:
+        """A frontend that can neither sell nor hear another frontend may be isolated, so it counts
+        as younger than the frontends that it has known. If one of them kept running, its history
+        replaces this one after the partition. A frontend that starts later is still younger.
+
+        Each call adds 1 ms, so if several frontends were isolated, the history with the shortest
+        outage remains."""
+        if last_start := self.peers.last_start():
+            self._started = max(self._started, last_start) + 1
 
     def _view_changes(self, stamp: int) -> list[ObservedChange]:
         changes = self.cluster.changes(self._seen)
@@ -281,8 +293,7 @@ class ClusterObserver:
                 backlog = self.history.missing(backlog)
                 self.history.last_number = max(self.history.last_number, self.peers.last_change())
             added = self.history.add(sorted(backlog, key=lambda each: each.at))
-            if not self.peers.others:
-                added += self.history.add(paused_frontend(self.history, added))
+            added += self.history.add(paused_outages(self.history, added, self.peers.own))
             return added + self.history.add(self._outages.changes(self.history, stamp))
 
     def _begin(self, age_ms: float, stamp: int) -> list[HistoryChange]:

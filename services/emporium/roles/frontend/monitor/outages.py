@@ -97,13 +97,25 @@ def recovery(at: int) -> ObservedChange:
     return ObservedChange(at, RECOVERY, "store", -1)
 
 
-def paused_frontend(history: History, added: Iterable[HistoryChange]) -> list[ObservedChange]:
-    """The outage of a store whose only frontend was paused, if `added` resumes that frontend."""
-    resumed = [each.at for each in added if (each.what, each.role) == ("resume", FRONTEND)]
-    if not resumed:
+def paused_outages(history: History, added: list[HistoryChange], own: int) -> list[ObservedChange]:
+    """The outages that `added` ends, in which the frontend `own` was paused and no other frontend
+    was running."""
+    if not any(each.role == FRONTEND for each in added):
         return []
-    paused = [each.at for each in history.changes if (each.what, each.role) == ("pause", FRONTEND)]
-    return [outage(paused[-1]), recovery(resumed[-1])] if paused else []
+    changes = [each for each in (*history.known(), *history.changes) if each.role == FRONTEND]
+    frontends = {own, *(each.replica for each in changes if each.replica != NO_REPLICA)}
+    stopped_at: dict[int, int] = {}
+    found = []
+    for each in sorted(changes, key=lambda each: each.at):
+        if each.what == "pause" or (each.what in ("kill", "silent") and each.replica != own):
+            stopped_at.setdefault(each.replica, each.at)
+        elif each.what in ("resume", "start", "healthy"):
+            if stopped_at.keys() == frontends and each in added:
+                since = max(stopped_at.values())
+                if each.at - since > STOPPED_MS:
+                    found += [outage(since), recovery(each.at)]
+            stopped_at.pop(each.replica, None)
+    return found
 
 
 def ended_outages(changes: Iterable[HistoryChange]) -> Iterator[Gap]:

@@ -69,6 +69,11 @@ class Peers:
         with self._lock:
             return max((peer.report.last_change for peer in self._peers.values()), default=0)
 
+    def last_start(self) -> int:
+        """The latest start time that any other frontend has reported, or 0."""
+        with self._lock:
+            return max((peer.report.started for peer in self._peers.values()), default=0)
+
 
 def historian(own: tuple[int, int], reports: dict[int, FrontendReport]) -> int:
     """The id of the longest-running frontend. `own` is this frontend's (start time, id)."""

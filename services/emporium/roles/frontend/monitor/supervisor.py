@@ -18,6 +18,7 @@ from emporium.core.ops.json_client import ask_json
 from emporium.core.ops.ticker import Ticker
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
 from emporium.roles.frontend.monitor.history import SAME_MS, ObservedChange
+from emporium.roles.frontend.monitor.peers import FRONTEND
 from emporium.roles.frontend.monitor.saved_history import SavedHistory
 
 OK, ACCEPTED = 200, 202
@@ -82,6 +83,8 @@ class SupervisorClient:
         (number, second), self._sent = self._sent, (0, 0)
         if saved := self._to_save():
             changes = tuple(each for each in saved.part.changes if each.number > number)
+            if any((each.what, each.role) == ("healthy", FRONTEND) for each in changes):
+                changes = saved.part.changes  # that frontend may have saved its own meanwhile
             seconds = tuple(each for each in saved.part.seconds if each.at > second)
             new = replace(saved, part=replace(saved.part, changes=changes, seconds=seconds))
             with suppress(FaultRefused, NotServing):

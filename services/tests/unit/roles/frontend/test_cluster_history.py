@@ -1,5 +1,6 @@
 """Frontends that keep one history together: one of them starts, another dies, all show the same."""
 
+import msgspec
 import pytest
 from msgspec.structs import astuple
 
@@ -12,7 +13,8 @@ from emporium.roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
 from emporium.roles.frontend.monitor.peers import Peers
 from emporium.roles.frontend.monitor.readiness import DegradedReport, why_degraded
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
-from emporium.roles.frontend.monitor.saved_history import HistoryKeeper
+from emporium.roles.frontend.monitor.saved_history import HistoryKeeper, SavedHistory
+from emporium.roles.frontend.monitor.supervisor import SupervisorClient
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.view import ClusterView
 from tests.support.fakes.fake_store import FakeStore
@@ -39,7 +41,7 @@ class Frontend:
         """Reports arrive at once."""
         if why_degraded(self.observer.cluster):
             report = DegradedReport(*astuple(report))
-        if replica in self.world.frontends:
+        if replica in self.world.frontends and not self.world.partitioned:
             self.world.frontends[replica].peers.receive(report, self.world.clock.now_ms())
 
     def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
@@ -59,6 +61,7 @@ class World:
     def __init__(self, *running: int) -> None:
         self.clock = ManualClock()
         self.frontends: dict[int, Frontend] = {}
+        self.partitioned = False  # whether the reports between frontends are lost
         for replica in running:
             self.start(replica)
 
@@ -341,3 +344,96 @@ def test_a_historian_that_was_paused_adopts_what_happened_meanwhile(outages: int
     world.run(2_000)
     assert len(expected) == outages
     assert paused.observer.gaps() == other.observer.gaps() == expected
+
+
+def act(frontend: Frontend, *actions: tuple[int, str, int]) -> None:
+    """The supervisor reports the time, kind and frontend of each of its actions."""
+    frontend.observer.observe(ObservedChange(at, what, "frontend", n) for at, what, n in actions)
+
+
+@pytest.mark.parametrize(
+    ("other", "after_ms", "expected"),
+    [("kill", -3_000, [10_000]), ("kill", 4_000, [6_000]), ("pause", 0, [10_000]), ("", 0, [])],
+)
+def test_a_pause_is_an_outage_while_no_other_frontend_runs(
+    other: str, after_ms: int, expected: list[int]
+) -> None:
+    """The other frontend stops `after_ms` after the pause begins, or keeps running."""
+    world = World(0, 1)
+    world.run(3_000)
+    first, paused_at = world.frontends[0], world.clock.stamp_ms() + 3_000
+    for ms in range(-3_000, 10_000, 1_000):
+        if ms == 0:
+            del world.frontends[0]
+        if other and ms == after_ms:
+            del world.frontends[1]
+            act(first, (world.clock.stamp_ms(), other, 1))
+        world.run(1_000)
+    world.frontends[0] = first
+    act(first, (paused_at, "pause", 0), (world.clock.stamp_ms(), "resume", 0))
+    first.connections.heartbeat_all()
+    world.run(3_000)
+    assert lengths(first) == expected
+
+
+@pytest.mark.parametrize("isolated", [0, 1])
+@pytest.mark.parametrize(("outage_ms", "expected"), [(0, []), (2_000, [2_250])])
+def test_the_history_of_an_isolated_frontend_is_discarded(
+    isolated: int, outage_ms: int, expected: list[int]
+) -> None:
+    """Only the outage that the other frontend has had meanwhile counts."""
+    world = World(0, 1)
+    world.run(3_000)
+    alone, other = world.frontends[isolated], world.frontends[1 - isolated]
+    world.partitioned = True
+    lose_majority(alone)
+    world.run(4_000)
+    lose_majority(other)
+    world.run(outage_ms)
+    lose_majority(other, lost=False)
+    world.run(4_000)
+    world.partitioned = False
+    lose_majority(alone, lost=False)
+    world.run(3_000)
+    assert lengths(alone) == lengths(other) == expected
+
+
+def test_the_last_running_frontend_passes_its_outage_to_a_restarted_frontend() -> None:
+    world = World(0, 1)
+    world.run(3_000)
+    del world.frontends[1]
+    world.run(3_000)
+    lose_majority(world.frontends[0])
+    world.run(5_000)
+    lose_majority(world.start(1))
+    world.run(5_000)
+    lose_majority(*world.frontends.values(), lost=False)
+    world.run(3_000)
+    assert lengths(world.frontends[0]) == lengths(world.frontends[1]) == [10_250]
+
+
+def test_the_supervisor_keeps_no_outage_of_an_isolated_frontend() -> None:
+    """Both sides of a partition save their history."""
+    world, keeper, savers = World(0, 1), HistoryKeeper(), []
+    for each in world.frontends.values():
+        saver = SupervisorClient(None, "", None, None, to_save=each.observer.to_save)
+        saver.act = lambda _, body: keeper.add(msgspec.convert(body, SavedHistory))
+        savers.append(saver)
+
+    def run(seconds: int) -> None:
+        for _ in range(seconds):
+            world.run(1_000)
+            for saver in savers:
+                saver._save()
+
+    run(3)
+    world.partitioned = True
+    run(3)
+    act(world.frontends[1], *[(world.clock.stamp_ms(), "start", 2)] * 3)
+    run(1)
+    lose_majority(world.frontends[0])
+    run(3)
+    world.partitioned = False
+    lose_majority(world.frontends[0], lost=False)
+    run(3)
+    assert keeper.saved.part.changes == world.frontends[1].observer.part(0).changes
