@@ -23,9 +23,10 @@ from emporium.roles.frontend.monitor.audit import Auditor
 from emporium.roles.frontend.monitor.checks import Checks
 from emporium.roles.frontend.monitor.controls import Controls
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
-from emporium.roles.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
+from emporium.roles.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.roles.frontend.monitor.peers import Peers
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
+from emporium.roles.frontend.monitor.shared_history import HEARING_MS
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.copies import Copies, NoCopies
 from emporium.roles.frontend.routing.purchasing import Writer

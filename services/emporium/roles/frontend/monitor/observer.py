@@ -1,14 +1,13 @@
-"""Maintains a frontend's cluster history and sales statistics, and shares them with its peers.
+"""Observes the cluster for a frontend's history and sales statistics, and reports to its peers.
 
 `tick` processes everything that has arrived since its previous call. It is called four times a
 second, and immediately after a change of the cluster view.
 """
 
 import threading
-from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from emporium.core.contracts.health.leaders import NO_REPLICA
 from emporium.core.contracts.messages.frontend_reports import (
@@ -18,52 +17,29 @@ from emporium.core.contracts.messages.frontend_reports import (
     SalesSecond,
     ShowHistory,
 )
-from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.clock import SYSTEM, Clock
-from emporium.core.ops.errors import EmporiumError
 from emporium.roles.frontend.monitor.checks import Verdict
-from emporium.roles.frontend.monitor.controls import OF_PROCESSES
-from emporium.roles.frontend.monitor.history import History, ObservedChange
+from emporium.roles.frontend.monitor.history import ObservedChange
 from emporium.roles.frontend.monitor.outages import (
     STOPPED_MS,
     OutageWatch,
     ended_outages,
     merged,
-    outage,
-    paused_outages,
 )
-from emporium.roles.frontend.monitor.peers import FRONTEND, Peers, historian
+from emporium.roles.frontend.monitor.peers import FRONTEND, Peers
 from emporium.roles.frontend.monitor.readiness import DegradedReport
 from emporium.roles.frontend.monitor.sales_meter import SalesMeter
 from emporium.roles.frontend.monitor.sales_record import WINDOW_MS, Gap, SalesRecord
 from emporium.roles.frontend.monitor.saved_history import SavedHistory
+from emporium.roles.frontend.monitor.shared_history import PeerLink, SharedHistory
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 
-HEARING_MS: Final = 1_000.0
-"""How long a new frontend waits for reports from other frontends before it may start a history."""
-BEGINNING_MS: Final = 10_000.0
-"""After this time, a history starts even if a group has no leader or a replica is silent."""
-FETCH_MS: Final = 300.0
 REPORT_MS: Final = 250.0
-BACKLOG: Final = 256
-BACKLOG_MS: Final = 10_000
-"""How long a frontend keeps its own observations, in case it becomes the historian: the
-longest-running frontend, which maintains the shared history (`history.py`)."""
 _STEP_MS: Final = 1_000
 """If the wall clock moves by more than this against the monotonic clock in one tick, it has
 stepped, which means that it was set to a different time."""
 _STALL_MS: Final = 1_250
 """If two ticks are further apart than this, the frontend has been paused or starved."""
-
-
-class PeerLink(Protocol):
-    """The streams to the other frontends."""
-
-    def send(self, replica: int, report: FrontendReport) -> None:
-        """Send this frontend's report to the frontend with the id `replica`, without waiting."""
-
-    def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
-        """Request the history from another frontend. Raises EmporiumError."""
 
 
 class NoPeers:
@@ -104,28 +80,28 @@ class ClusterObserver:
         """`verdict` returns this frontend's check results, and `viewers` its number of open event
         streams. `caches` is the number of cache processes."""
         self.cluster, self.meter, self.peers = cluster, meter, peers
-        self.history, self.sales = History(), SalesRecord(lambda: cluster.store_delay_ms)
+        self.sales = SalesRecord(lambda: cluster.store_delay_ms)
         self._link, self._clock, self._viewers, self._caches = link, clock, viewers, caches
         self._verdict = verdict
-        self._started, self._began = clock.stamp_ms(), clock.now_ms()
-        self._wall_ahead_ms = self._started - self._began
-        self._reported_at, self._ticked_at = -REPORT_MS, self._began
+        now, stamp = clock.now_ms(), clock.stamp_ms()
+        self._wall_ahead_ms = stamp - now
+        self._reported_at, self._ticked_at = -REPORT_MS, now
         self._lock = threading.Lock()
-        self._backlog: deque[ObservedChange] = deque(maxlen=BACKLOG)
         self._seen = 0  # the number of the last processed change of the cluster view
-        self._followed: tuple[int, int] | None = None  # the historian's id and start time
         self._alive: dict[tuple[str, int], bool] = {}  # frontends and caches
         self.selling: Callable[[], bool] = lambda: not cluster.why_not_selling()
         self.saved: SavedHistory | None = SavedHistory()  # None while the supervisor is asked
-        self._outages = OutageWatch(cluster, self._started)
-        self._is_historian = False
+        self._outages = OutageWatch(cluster, stamp)
+        self._shared = SharedHistory(
+            cluster, peers, link, self._outages, self.sales, self._states, self._lock, clock
+        )
+        self.history = self._shared.history
         self._gaps: tuple[Gap, ...] = ()
         self._steps: list[dict[str, Any]] = []  # scenario steps for the next tick
 
     def observe(self, changes: Iterable[ObservedChange]) -> None:
         """Queue observed changes for the history."""
-        with self._lock:
-            self._backlog.extend(changes)
+        self._shared.observe(changes)
 
     def show_steps(self, steps: list[dict[str, Any]]) -> None:
         """Queue the steps of a running scenario for the event stream."""
@@ -142,10 +118,11 @@ class ClusterObserver:
         self.observe(self._process_changes(reports, stamp))
         blocked = self._cannot_sell(reports)
         self.observe(self._outages.update(stamp, self._decided_at(), blocked=blocked))
-        if blocked and not reports:
-            self._defer_to_peers()
-        changes = self._keep_history(reports, now, stamp)
+        followed = self._shared.followed
+        changes = self._shared.update(reports, self.saved, stamp)
         with self._lock:
+            if self._shared.followed not in (followed, None):
+                self._update_gaps(stamp)  # the gaps of an adopted history are no news
             self.history.expire(stamp)
             self.sales.add(self.peers.own, self.meter.seconds())
             for replica, report in reports.items():
@@ -197,28 +174,14 @@ class ClusterObserver:
             self.history.clock_stepped(stamp)
             self._update_gaps(stamp)
         self._outages.restart(stamp)
-        # Move this frontend's start time back with the clock. Otherwise a frontend that starts
-        # after the step would appear older, and become the historian.
-        self._started += min(step_ms, 0)
+        self._shared.clock_stepped(step_ms)
 
     def _follow_stall(self, now: float, stamp: int) -> None:
-        """After a stall, the silence of the replicas was no outage. This frontend also counts as
-        new, so that it adopts the history that another frontend has continued meanwhile."""
+        """After a stall, the silence of the replicas was no outage."""
         is_stalled, self._ticked_at = now - self._ticked_at > _STALL_MS, now
         if is_stalled:
             self._outages.restart(stamp)
-            if self.peers.last_change() >= self.history.last_number:
-                self._started = stamp
-
-    def _defer_to_peers(self) -> None:
-        """A frontend that can neither sell nor hear another frontend may be isolated, so it counts
-        as younger than the frontends that it has known. If one of them kept running, its history
-        replaces this one after the partition. A frontend that starts later is still younger.
-
-        Each call adds 1 ms, so if several frontends were isolated, the history with the shortest
-        outage remains."""
-        if last_start := self.peers.last_start():
-            self._started = max(self._started, last_start) + 1
+            self._shared.stalled(stamp)
 
     def _view_changes(self, stamp: int) -> list[ObservedChange]:
         changes = self.cluster.changes(self._seen)
@@ -272,64 +235,6 @@ class ClusterObserver:
 
     # --- the history ---
 
-    def _keep_history(
-        self, reports: dict[int, FrontendReport], now: float, stamp: int
-    ) -> list[HistoryChange]:
-        own = (self._started, self.peers.own)
-        kept_by = historian(own, reports)
-        self._is_historian = kept_by == self.peers.own
-        if not self._is_historian:
-            with self._lock:
-                while self._backlog and self._backlog[0].at < stamp - BACKLOG_MS:
-                    self._backlog.popleft()
-            return self._follow(reports[kept_by])
-        with self._lock:
-            if not self.history.began:
-                return self._begin(now - self._began, stamp)
-            backlog = list(self._backlog)
-            self._backlog.clear()
-            if self._followed is not None:  # take over from the previous historian
-                self._followed = None
-                backlog = self.history.missing(backlog)
-                self.history.last_number = max(self.history.last_number, self.peers.last_change())
-            added = self.history.add(sorted(backlog, key=lambda each: each.at))
-            added += self.history.add(paused_outages(self.history, added, self.peers.own))
-            return added + self.history.add(self._outages.changes(self.history, stamp))
-
-    def _begin(self, age_ms: float, stamp: int) -> list[HistoryChange]:
-        """Continue the saved history, or start a history once the cluster is up. The changes seen
-        during startup are discarded."""
-        if age_ms < HEARING_MS:
-            return []
-        if self.saved and self.saved.part.began:
-            return self._resume(self.saved, stamp)
-        complete = not self._outages.blocked and all(
-            len(self.cluster.healthy(role)) == len(self.cluster.addresses(role)) for role in GROUPS
-        )
-        if age_ms >= BEGINNING_MS or (complete and self.saved is not None):
-            self._backlog.clear()
-            self.history.begin(stamp, self._states(stamp))
-        return []
-
-    def _resume(self, saved: SavedHistory, stamp: int) -> list[HistoryChange]:
-        """Continue a history that no frontend has maintained since `saved.at`. That time was an
-        outage, in which only the supervisor saw what happened."""
-        history = self.history
-        history.take_over(saved.part)
-        self.sales.begin(saved.part.seconds)
-        actions = history.missing(
-            each for each in self._backlog if each.what in OF_PROCESSES and each.at > history.began
-        )
-        self._backlog.clear()
-        kills = (each.at for each in actions if (each.what, each.role) == ("kill", FRONTEND))
-        stopped = max(saved.at, min(kills, default=0))
-        changes = [*actions, ObservedChange(stopped, "silent", FRONTEND, self.peers.own)]
-        if not history.outage_since():
-            changes.append(outage(stopped))
-        added = history.add(sorted(changes, key=lambda each: each.at))
-        added += history.add(history.differing(self._states(stamp)))
-        return added + history.add(self._outages.changes(self.history, stamp))
-
     def _states(self, stamp: int) -> list[ObservedChange]:
         """The current leaders, and the health of each process."""
         states = []
@@ -342,31 +247,6 @@ class ClusterObserver:
         return states + [
             ObservedChange(stamp, "healthy" if up else "silent", *who) for who, up in alive.items()
         ]
-
-    def _follow(self, report: FrontendReport) -> list[HistoryChange]:
-        """Fetch the historian's new changes, or its whole history if the historian has changed."""
-        kept_by = (report.replica, report.started)
-        known = self._followed == kept_by
-        if known and report.last_change <= self.history.last_number:
-            return []
-        after = self.history.last_number if known else 0
-        try:
-            part = self._link.fetch(report.replica, ShowHistory(after), FETCH_MS)
-        except EmporiumError:
-            return []  # the next tick tries again
-        if not isinstance(part, HistoryPart) or not part.began:
-            return []
-        with self._lock:
-            if known:
-                return self.history.follow(part.changes)
-            last = self.history.last_number
-            if not self.history.began:
-                self._backlog.clear()  # observations caused by this frontend's own startup
-                self.sales.begin(part.seconds)
-            self.history.take_over(part)
-            self._followed = kept_by
-            self._update_gaps(self._clock.stamp_ms())
-            return list(self.history.after(last))
 
     def part(self, after: int) -> HistoryPart:
         """Return the changes of the cluster history with numbers above `after`. If `after` is 0,
@@ -386,7 +266,7 @@ class ClusterObserver:
 
     def to_save(self) -> SavedHistory | None:
         """The whole history, if this frontend maintains it."""
-        if not (self._is_historian and self.history.began):
+        if not (self._shared.is_historian and self.history.began):
             return None
         return SavedHistory(self._clock.stamp_ms(), self.part(0))
 
@@ -405,13 +285,13 @@ class ClusterObserver:
         verdict = self._verdict()
         report = FrontendReport(
             replica=self.peers.own,
-            started=self._started,
+            started=self._shared.started,
             viewers=self._viewers(),
             waiting_since=self.meter.waiting_since(),
             decided_at=self.meter.decided_at,
             last_change=self.history.last_number,
             lost=verdict.lost or 0,
-            checked_at=verdict.at or self._started,
+            checked_at=verdict.at or self._shared.started,
             seconds=self.meter.seconds(),
         )
         for replica in self.peers.others:
