@@ -11,6 +11,8 @@ from tests.browser import browsing
 from tests.browser.browsing import BUY, CONFIRM, Browser, ordered, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
 from tests.browser.shopping import CHECKOUT, HOLD, RECEIPT, card, create, fill_cart, order_is
+from tests.browser.staff.test_authors import add_token, record_writes, revoke
+from tests.support.waiting import eventually
 
 EMPTY = '#nothing[data-state="empty"]'
 CLUSTER = "?view=cluster"
@@ -91,6 +93,55 @@ def test_ordering_needs_a_valid_token(browser: Browser, store: RunningStore) -> 
         page.locator(BUY).click()
         page.locator(CONFIRM).click()
         ordered(page, 1)
+    assert store.orders() == 1
+
+
+def test_a_request_is_not_sent_under_the_next_sign_in(browser, store):
+    """A rejected order is over. An order or confirmation of unknown outcome waits for a click."""
+    create(store, "gala")
+    (name, revoked), token = add_token(store), store.token("sell")
+
+    def interrupt(path, button):
+        """Lose the request, and sign in again. Then repeat it with `button`."""
+        with page.expect_event("requestfailed", lambda each: each.method == "POST"):
+            page.route(path, lambda route: route.abort())
+            page.locator(CONFIRM).click()
+        page.locator("#sign-out").click()
+        sign_in(page, "shop", store.token("manage"))
+        page.wait_for_selector(BUY)
+        page.unroute(path)
+        page.locator("#tab-mine").click()
+        page.locator(f'#view-mine [name="{button}"]:not([aria-disabled]):visible').click()
+        page.wait_for_selector(CONFIRM)
+        assert store.token("manage") not in sent
+        page.locator(CONFIRM).click()
+
+    with browser.visit(store.address + CLUSTER, shows=card("gala")) as page:
+        sign_in(page, "shop", revoked)
+        sent, held = record_writes(page), []
+        page.route("**/v1/orders", lambda route: held.append(route), times=1)  # noqa: PLW0108
+        page.locator(BUY).click()
+        page.locator(CONFIRM).click()
+        eventually(lambda: page.evaluate("1") and held, "the request")
+        revoke(store, name, revoked)
+        held[0].continue_()
+        outcome = page.wait_for_selector(f'{card("gala")} .outcome[data-attempts="1"]')
+        assert "refused" in outcome.get_attribute("class")
+
+        sign_in(page, "shop", token)
+        fill_cart(page, "gala")
+        page.locator(HOLD).click()
+        interrupt("**/v1/orders", "retry")
+        order_is(page, "held", "#view-mine")
+
+        page.locator("#sign-out").click()
+        sign_in(page, "shop", token)
+        page.wait_for_selector(BUY)
+        sent.clear()
+        page.locator("#tab-cart").click()
+        page.locator(f'{RECEIPT} [name="confirm"]').click()
+        interrupt("**/confirm?*", "confirm")
+        order_is(page, "confirmed", "#view-mine")
     assert store.orders() == 1
 
 

@@ -91,7 +91,8 @@ export const signedInAs = () => session?.name ?? session?.scope;
 export const signInId = () => session?.id;
 export const revokedName = () => revoked;
 export const hasScope = (scope) => includes(scope) || model.cluster?.controls?.token === false;
-export const mayOrder = () => !model.cluster?.access?.ordering_needs_token || hasScope("sell");
+export const orderingNeedsToken = () => Boolean(model.cluster?.access?.ordering_needs_token);
+export const mayOrder = () => !orderingNeedsToken() || hasScope("sell");
 export const mayReadOrders = () => !model.cluster?.access?.orders_private || hasScope("read");
 
 /** Runs `send(token)` with the token, if it has `scope`. A rejected token is discarded. */

@@ -1,7 +1,7 @@
 // One attempt to place a purchase or to look it up. Each returns the fields that change in the
 // purchase, and throws RequestError if the outcome is still unknown.
 
-import { callAs, mayOrder, withToken } from "./access.js";
+import { callAs, mayOrder, orderingNeedsToken, withToken } from "./access.js";
 import { isProblem, pathTo, rejectsKey, request } from "./api.js";
 import { emit } from "./model.js";
 
@@ -53,7 +53,8 @@ function withoutCart({ lines, cartId }) {
   return { ...lines[0], lines: undefined, why: "the store is being upgraded" };
 }
 
-export async function send(purchase) {
+/** `isFirst` says that no earlier attempt can have bought. */
+export async function send(purchase, isFirst) {
   const { key, store, at } = purchase;
   try {
     const options = { method: "POST", body: bodyOf(purchase), key, store };
@@ -64,6 +65,7 @@ export async function send(purchase) {
   } catch (error) {
     if (rejectsKey(error, key)) return { state: "refused", rejection: rejectionOf(error.problem) };
     if (purchase.lines && isProblem(error, "feature-not-enabled")) return withoutCart(purchase);
+    if (isFirst && error.state === "token-invalid" && orderingNeedsToken()) return { state: "refused", rejection: { reason: "token_invalid" } };
     if (error.state === "token-invalid") throw error; // the next attempt has no token
     // The key stays open, because an earlier attempt may have bought.
     if (PERMANENT.includes(error.problem?.status) && mayOrder()) return { blocked: error.message };

@@ -3,10 +3,10 @@
 // Only a response of the store changes an order's `status`; the countdown never does. A confirmation
 // or cancellation is stored as the purchase's `intent` before it is sent, and is retried until the
 // store reports a state. `trouble` is the last error. The status `missing` means that the store no
-// longer has the order. `interrupted` is an intent from another frontend, which
-// only the visitor can repeat.
+// longer has the order. `interrupted` is an intent from another frontend, or one whose `author`
+// is no longer signed in, which only the visitor can repeat.
 
-import { callAs, cartsEnabled, hasScope, withToken } from "./access.js";
+import { callAs, cartsEnabled, hasScope, signInId, withToken } from "./access.js";
 import { call, isProblem, pathTo, withQuery } from "./api.js";
 import { orderFields } from "./attempts.js";
 import { announce, pause } from "./dom.js";
@@ -72,12 +72,15 @@ export async function refreshOrders() {
 
 /** Sends the intent once, and returns the fields that change. */
 async function attempt(purchase) {
-  const { key, number, intent, lines, store } = purchase;
+  const { key, number, intent, lines, store, author } = purchase;
   // The parameter protects another customer's order that has this number since a restore.
   const path = withQuery(pathTo`v1/orders/${number}/${intent}`, { request_id: key });
   const post = (token) => call(path, isOrder(purchase), { method: "POST", store, token });
   const byKey = () => lines && !model.private && model.cluster && model.cluster.edition !== "shop";
   const done = { intent: null, trouble: null };
+  if (!byKey() && author !== signInId()) return { ...done, interrupted: intent };
+  // Without this token, the request could wait for the next sign-in (api.js).
+  if (model.private && !hasScope("sell")) return { ...done, trouble: "This requires the sell token." };
   try {
     return { ...done, ...orderFields(await (byKey() ? post() : withToken("sell", post))) };
   } catch (error) {
@@ -104,7 +107,7 @@ async function pursue(key) {
 
 /** `intent` is "confirm" or "cancel". */
 export function settle(key, intent) {
-  if (!purchaseOf(key)?.intent) update(key, { intent, trouble: null, interrupted: null });
+  if (!purchaseOf(key)?.intent) update(key, { intent, author: signInId(), trouble: null, interrupted: null });
 }
 
 export async function followHolds() {

@@ -10,8 +10,9 @@
 // tabs don't overwrite each other's. docs/selling/retries.md says which answers close a key.
 // `resumed` marks a purchase that outlived the page that started it, until the visitor acknowledges
 // its outcome. `blocked` is the reason why the store will not accept the request as it is.
+// `author` is the sign-in that asked for it. If ordering needs a token, no other sign-in sends it unasked.
 
-import { mayOrder, settingsKnown } from "./access.js";
+import { mayOrder, orderingNeedsToken, settingsKnown, signInId } from "./access.js";
 import { newKey, storageName } from "./api.js";
 import { lookUp, send } from "./attempts.js";
 import { pause } from "./dom.js";
@@ -42,8 +43,8 @@ export const isUnfinished = (purchase) =>
   needsAttention(purchase) || purchase.status === "held" || Boolean(purchase.intent);
 
 /** Whether the page repeats it by itself; else it only asks what became of it. */
-export const repeats = ({ foreign, blocked, at }) =>
-  !foreign && !blocked && Date.now() - at < REPEATED_MS && mayOrder();
+export const repeats = ({ foreign, blocked, at, author }) =>
+  !foreign && !blocked && Date.now() - at < REPEATED_MS && mayOrder() && (author === signInId() || !orderingNeedsToken());
 
 export const purchaseOf = (key) => known.get(key);
 
@@ -72,9 +73,9 @@ export function buy(wanted) {
   const closed = purchases().filter((each) => !isUnfinished(each));
   for (const old of closed.slice(KEPT - 1)) forget(old.key);
   for (const old of otherPurchases().sort((one, other) => other.at - one.at).slice(KEPT)) forget(old.key);
-  const purchase = { ...wanted, store: model.store, key: newKey(), at: Date.now(), state: "open", tries: 0 };
+  const purchase = { ...wanted, store: model.store, key: newKey(), at: Date.now(), author: signInId(), state: "open", tries: 0 };
   keep(purchase);
-  pursue(purchase.key);
+  pursue(purchase.key, true);
   emit("placed");
 }
 
@@ -86,7 +87,7 @@ export function acknowledge(key) {
 
 /** The visitor wants an old purchase done now, under its key. */
 export function repeat(key) {
-  keep({ ...known.get(key), at: Date.now(), foreign: false, blocked: null, tries: 0 });
+  keep({ ...known.get(key), at: Date.now(), author: signInId(), foreign: false, blocked: null, tries: 0 });
   pursue(key);
   emit("placed");
 }
@@ -104,13 +105,14 @@ export async function findRestored() {
 }
 
 /** Asks until the outcome is known. */
-async function pursue(key) {
+async function pursue(key, isNew = false) {
   if (pursued.has(key)) return;
   pursued.add(key);
   await settingsKnown;
   for (let wait = 400; known.get(key)?.state === "open"; wait = Math.min(5000, wait * 1.6)) {
     const purchase = known.get(key);
-    const attempt = repeats(purchase) ? send(purchase) : lookUp(purchase);
+    const attempt = repeats(purchase) ? send(purchase, isNew && !purchase.resumed) : lookUp(purchase);
+    isNew = false;
     // After an error the purchase may have happened, so the same key is tried again.
     const outcome = await attempt.catch((error) => ({ why: error.message }));
     if (known.get(key)?.state !== "open") break; // forgotten, or finished by another tab

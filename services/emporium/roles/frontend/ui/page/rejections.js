@@ -23,6 +23,8 @@ function explain({ reason = "", available, price, limit }, line, { side, stock, 
       return "a customer ID is required";
     case "hold_limit":
       return "the store has too many open holds";
+    case "token_invalid":
+      return "the token is no longer valid";
     case "conflict":
       return "the key was used for a different order";
     case "feature_not_enabled":
