@@ -31,6 +31,16 @@ def test_a_paused_sale_resumes_without_its_withdrawn_tickets(browser, store):
     assert on_sale(store, "regular", "mistake", "tour") == [True, False, False]
 
 
+def test_closing_a_room_also_stops_late_payments_for_its_ended_tickets(browser, store):
+    """A late payment ignores a sale's end, but needs `on_sale`."""
+    add_room(store, "annex", "ended", "selling")
+    store.write("PATCH", "v1/items/ended", {"sale_ends_at": PAST})
+    with signed_in(browser, store, "view=item&id=annex") as page:
+        press(page, "Close sale")
+        agree(page)
+    assert on_sale(store, "ended", "selling") == [False, False]
+
+
 def test_only_the_chosen_ticket_loses_its_end(browser, store):
     """The whole sale has ended, and staff open its last tier for latecomers."""
     add_room(store, "club", "bird", "last", sale_ends_at=PAST)

@@ -77,5 +77,6 @@ export function closedRooms(types) {
   return closed.map(({ room, passes }) => `No ticket is on sale for ${room}. ${passes} would sell its seats.`);
 }
 
-export const typesToClose = (types) => types.filter(({ item }) => isCurrent(item));
+/** Includes ended tickets, because a late payment ignores a sale's end. */
+export const typesToClose = (types) => types.filter(({ item }) => item.on_sale);
 export const typesToOpen = (types) => types.filter(({ item }) => !isOpen(item));
