@@ -97,7 +97,7 @@ def test_a_restored_store_gets_back_only_the_orders_that_it_has(browser, tmp_pat
             assert [each["item"] for each in restored.get("v1/orders")["orders"]] == ["1"]
 
 
-def test_work_that_moves_to_another_stores_frontend_is_ignored(browser, fake, address):
+def test_work_that_moves_to_another_stores_frontend_is_set_aside(browser, fake, address):
     line = {"item": "1", "quantity": 1, "price": 1000}
     wanted = {**line, "side": "buy", "at": now_ms()}
     luggage = {
@@ -115,6 +115,7 @@ def test_work_that_moves_to_another_stores_frontend_is_ignored(browser, fake, ad
 
         arrive("another")
         shows_nothing_saved(page)
+        page.wait_for_selector('[name="restored"]')  # they are set aside, not dropped
         assert fake.requests == []
         arrive(fake.cluster()["store"])
         says(page, "#tab-mine .badge", "1")

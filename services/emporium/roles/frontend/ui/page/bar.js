@@ -49,8 +49,10 @@ export function startBar() {
     showLink();
   });
   on("link", ({ state }) => {
-    if (state === "lost") announce(`${frontend()} is not responding.`);
+    const wasLost = byId("link").dataset.state === "lost";
     showLink();
+    if (state === "lost") announce(`${frontend()} is not responding.`);
+    else if (wasLost) announce(`${byId("link").textContent}.`);
   });
   on("access", () => {
     const name = signedInAs() ?? "";

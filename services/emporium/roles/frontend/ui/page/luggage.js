@@ -59,10 +59,14 @@ async function readTitles() {
 }
 
 export function unpack({ open, closed = [], cart: moved, store = model.store }, sameSite) {
-  if (store !== model.store) return; // another store has taken over that frontend's port
+  if (store !== model.store) { // another store has taken over that frontend's port, so they are only set aside
+    const unknown = [...open, ...closed.filter(({ number }) => number)].filter(({ key }) => isKey(key) && !purchaseOf(key));
+    if (sameSite) for (const each of unknown) keep({ ...requestOf(each), store: String(store), state: "open" });
+    return;
+  }
   const ordered = purchases().some(({ cartId }) => cartId && cartId === moved?.id);
   if (sameSite) closed.filter(({ key }) => isKey(key)).map(finished).filter(isNews).forEach(keep);
-  for (const each of open) if (isKey(each.key) && !purchaseOf(each.key)) keep({ ...requestOf(each), state: "open" });
+  for (const each of open) if (isKey(each.key) && purchaseOf(each.key)?.store !== store) keep({ ...requestOf(each), state: "open" });
   if (sameSite && moved?.lines.length && !ordered) {
     saveCart({ id: isKey(moved.id) ? moved.id : newKey(), customer: String(moved.customer ?? ""), lines: moved.lines.map(untitled) });
   }

@@ -81,7 +81,7 @@ function showSales() {
     const text = rate > 0 && rate < 10 ? rate.toFixed(1).replace(".0", "") : count(Math.round(rate));
     const gap = model.gaps.at(-1);
     const fresh = gap && storeNow() - gap.to < FRESH_MS;
-    show("sales", text, fresh ? `Last outage ${duration(gap.to - gap.from)}` : "Purchases/s");
+    show("sales", text, fresh ? `Purchases/s, after ${duration(gap.to - gap.from)} down` : "Purchases/s");
     byId("sales").classList.toggle("back", Boolean(fresh));
   }
 }
@@ -112,7 +112,7 @@ function showLink() {
 export function startStrip() {
   on("cluster", showStrip);
   on("link", showLink);
-  on("gap", ({ from, to }) => announce(`Purchases resumed after ${duration(to - from)} of downtime.`));
+  on("gap", ({ from, to }) => announce(`The store can sell again, after ${duration(to - from)} of downtime.`));
   setInterval(() => {
     showLink();
     if (model.link.state !== "lost") showSales();
