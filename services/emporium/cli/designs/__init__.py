@@ -1,5 +1,5 @@
 """`make designs`: repeats the course designs' tests and experiments, and writes one report.
 
-`plan.py` lists each design's steps, `steps.py` runs them with the code of `scenarios`, `evaluate`
-and `sweep`, and `report.py` collects their outcomes.
+`plan.py` lists each design's steps, `tests_step.py` runs its scenarios, `steps.py` measures with
+the code of `evaluate` and `sweep`, and `report.py` collects their outcomes.
 """

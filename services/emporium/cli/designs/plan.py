@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from emporium.cli.designs import steps
+from emporium.cli.designs import steps, tests_step
 from emporium.cli.designs.steps import Step
 
 
@@ -19,7 +19,7 @@ class Design:
 
 
 def _tests(*names: str) -> Step:
-    return Step("Tests", partial(steps.scenarios, names=names))
+    return Step("Tests", partial(tests_step.run, names=names))
 
 
 def _sweep(iterations: int = 200, store_delay_ms: int = 0) -> Step:

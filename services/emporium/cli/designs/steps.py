@@ -1,17 +1,15 @@
-"""Runs a design's scenarios and measurements on temporary stores, and checks the results."""
+"""Runs a design's measurements on temporary stores, and checks the results."""
 
-import json
 import shutil
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 from urllib.parse import urlencode
 
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab.sweep import STOCK
-from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
 from emporium.editions.files import items_as_lines
 from emporium.lab.bench.course import cost_by_tier, parameter_sweep
@@ -21,8 +19,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.report import evaluation, evaluation_plots, writer
 from emporium.lab.report import parameter_sweep as sweep_report
 from emporium.lab.report.customers import LOOKUP, CustomerReport, summary
-from emporium.lab.report.document import Block, DataTable, Paragraph, Span, Text
-from emporium.lab.report.results import PASSED
+from emporium.lab.report.document import Block, Paragraph
 from emporium.lab.report.sweep_results import measurements
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.modes import settings_of
@@ -63,42 +60,6 @@ def clear(design: str, output: Path) -> None:
             shutil.rmtree(output / design / name)
     for name in (EVALUATION, SWEEP):
         (output / design / name).unlink(missing_ok=True)
-
-
-# --- scenarios ---
-
-
-def scenarios(design: str, output: Path, console: Console, names: Sequence[str]) -> Outcome:
-    """Run the named scenarios on the design."""
-    words = ["scenarios", "--like", design, *names]
-    arguments = build_parser("scenarios").parse_args([*words, f"--output={output / design}"])
-    arguments.run(arguments, console)
-    stem = f"{design}/scenarios/scenarios"
-    report = json.loads((output / f"{stem}.json").read_text("utf-8"))
-    checks = [_scenario_check(result) for result in report["results"]]
-    checks += [Finding(name, passed=False, detail=why) for name, why in report["left_out"].items()]
-    command = Span(" ".join(["emporium", *words]), "code")
-    details = Span(f"{stem}.html", path=f"{stem}.html")
-    downtimes: list[list[Text]] = [
-        [result["name"], f"{downtime_s * 1000:,.0f} ms"]
-        for result in report["results"]
-        if (downtime_s := result["figures"].get("longest_gap_s"))
-    ]
-    blocks: list[Block] = [
-        DataTable(["Scenario", "write downtime"], downtimes),
-        Paragraph(("Run by ", command, ". Each scenario's checks are in ", details, ".")),
-    ]
-    return Outcome(checks, blocks)
-
-
-def _scenario_check(result: Mapping[str, Any]) -> Finding:
-    name = f"{result['number']} {result['name']}"
-    if result["verdict"] == PASSED:
-        return Finding(name, passed=True, detail=result["summary"])
-    findings = [*result["checks"], *result["evidence"]]
-    problems = [f"{each['name']}: {each['detail']}" for each in findings if not each["passed"]]
-    lines = [result["verdict"], *problems, *result["error"].splitlines()]
-    return Finding(name, passed=False, detail="\n".join(lines))
 
 
 # --- evaluate ---

@@ -11,7 +11,7 @@ import pytest
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
-from emporium.cli.designs import steps
+from emporium.cli.designs import steps, tests_step
 from emporium.cli.designs.__main__ import main, run
 from emporium.cli.designs.plan import DESIGNS, Design
 from emporium.cli.designs.steps import Outcome, Step
@@ -155,7 +155,7 @@ def test_tests_pass_only_if_each_scenario_ran_and_passed(
         report.write(Path(arguments.output) / "scenarios", "scenarios")
 
     monkeypatch.setattr(scenarios, "run_scenarios", write_report)
-    outcome = steps.scenarios("bookstore", tmp_path, Console(), ["3-4"])
+    outcome = tests_step.run("bookstore", tmp_path, Console(), ["3-4"])
     assert outcome.passed == passed
     assert all("broken" in check.detail for check in outcome.checks if not check.passed)
 

@@ -1,0 +1,46 @@
+"""The step "Tests" of `make designs`: a design's scenarios, and their part of the report."""
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from emporium.admin.inspect.findings import Finding
+from emporium.cli.designs.steps import Outcome
+from emporium.cli.main import build_parser
+from emporium.cli.shared.console import Console
+from emporium.lab.report.document import Block, DataTable, Text
+from emporium.lab.report.results import PASSED
+
+
+def run(design: str, output: Path, console: Console, names: Sequence[str]) -> Outcome:
+    """Run the named scenarios on a temporary store of the design."""
+    words = ["scenarios", "--like", design, *names, f"--output={output / design}"]
+    arguments = build_parser("scenarios").parse_args(words)
+    arguments.run(arguments, console)
+    return outcome(output / design / "scenarios" / "scenarios.json")
+
+
+def outcome(results: Path) -> Outcome:
+    """Build the step from `results` alone, which is the `scenarios.json` of `emporium scenarios` or
+    of the test Job. Raises OSError and ValueError."""
+    report = json.loads(results.read_text("utf-8"))
+    checks = [_check(result) for result in report["results"]]
+    checks += [Finding(name, passed=False, detail=why) for name, why in report["left_out"].items()]
+    downtimes: list[list[Text]] = [
+        [result["name"], f"{downtime_s * 1000:,.0f} ms"]
+        for result in report["results"]
+        if (downtime_s := result["figures"].get("longest_gap_s"))
+    ]
+    blocks: list[Block] = [DataTable(["Scenario", "write downtime"], downtimes)]
+    return Outcome(checks, blocks)
+
+
+def _check(result: Mapping[str, Any]) -> Finding:
+    name = f"{result['number']} {result['name']}"
+    if result["verdict"] == PASSED:
+        return Finding(name, passed=True, detail=result["summary"])
+    findings = [*result["checks"], *result["evidence"]]
+    problems = [f"{each['name']}: {each['detail']}" for each in findings if not each["passed"]]
+    lines = [result["verdict"], *problems, *result["error"].splitlines()]
+    return Finding(name, passed=False, detail="\n".join(lines))
