@@ -17,10 +17,11 @@ from typing import Any, Protocol
 
 import requests
 
-from emporium.admin.inspect.digests import DigestUnavailable, fetch_digest
+from emporium.admin.inspect.digests import DigestUnavailable, fetch_digest, fetch_summary
 from emporium.client.addresses import base_url, direct_request
+from emporium.core.contracts.messages.audit_requests import StateSummary
 from emporium.core.contracts.roles import GROUPS
-from emporium.core.ops.telemetry.scrape import read_event_counts, read_status
+from emporium.core.ops.telemetry.scrape import read_event_counts, read_request_counts, read_status
 
 KILL, PAUSE, LOSE_DISK, CUT = "kill", "pause", "lose-disk", "cut"
 SLOW_DISK = "slow-disk"
@@ -172,6 +173,13 @@ class Cluster(Protocol):
         """Fetch a replica's summary of its state, for comparison with other replicas. Returns the
         fields of `StateDigest`, with `items` decoded from JSON. Raises FaultInjectionError."""
 
+    def summary(self, name: str, rows: Sequence[int] = ()) -> StateSummary:
+        """Fetch the hashes by which a replica can be compared under load. An order replica includes
+        its totals at the ledger `rows`. Raises FaultInjectionError."""
+
+    def request_counts(self, name: str) -> Mapping[str, int]:
+        """A process's completed HTTP requests, by route. Empty if it does not respond."""
+
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
         """Wait until the condition is true. Raises DeadlinePassedError, which names `what`."""
 
@@ -312,6 +320,17 @@ class HttpCluster:
             return fetch_digest(name, self.member(name).address, self.operator_token())
         except DigestUnavailable as error:
             raise FaultInjectionError(str(error)) from error
+
+    def summary(self, name: str, rows: Sequence[int] = ()) -> StateSummary:
+        """The response of one replica to `GET /v1/digest?summary`. Raises FaultInjectionError."""
+        try:
+            return fetch_summary(name, self.member(name).address, self.operator_token(), rows)
+        except DigestUnavailable as error:
+            raise FaultInjectionError(str(error)) from error
+
+    def request_counts(self, name: str) -> Mapping[str, int]:
+        """Read a process's request counters from the metrics on its health port."""
+        return read_request_counts(self.member(name).health)
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
         """Check a condition until it is true. Raises DeadlinePassedError."""

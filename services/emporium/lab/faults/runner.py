@@ -236,9 +236,13 @@ class FaultRunner:
         self.cluster.wait_until(stable, self.deadlines.healthy_s, "the store is healthy")
 
     def wait_equal(self, role: str) -> None:
-        """Wait until all running replicas of a group have applied the same entries."""
+        """Wait until all running replicas of a group have applied the entries that any of them has
+        applied now. Under load, they need never be at the same index."""
+        newest = max((r.applied for r in self.replicas(role)), default=0)
         self.cluster.wait_until(
-            lambda: len({r.applied for r in self.replicas(role) if r.answers}) == 1,
+            lambda: (
+                min((r.applied for r in self.replicas(role) if r.answers), default=-1) >= newest
+            ),
             self.deadlines.settle_s,
             f"the {role} replicas have converged",
         )

@@ -27,6 +27,7 @@ class ScenarioResult:
     summary: str
     checks: list[Finding] = field(default_factory=list)
     evidence: list[Finding] = field(default_factory=list)
+    skipped: dict[str, str] = field(default_factory=dict)  # checks not judged, with the reason
     figures: dict[str, float | int | str] = field(default_factory=dict)
     error: str = ""  # the error that aborted the scenario, if any
     seconds: float = 0.0

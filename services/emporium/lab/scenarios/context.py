@@ -5,7 +5,7 @@ hold, `evidence` for the proof that its fault really happened, and the other met
 actions. If that proof is missing, the verdict is "not shown" instead of "passed".
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -41,6 +41,7 @@ class Options:
     hold_s: float = 4.0  # how long to watch for a failback that must not happen
     volumes: bool = True  # whether a killed replica keeps its data
     new_store: bool = False  # nobody has changed its books, so wrong books are a failure
+    shared: bool = False  # other clients may use the store meanwhile
 
 
 class NotPossibleError(Exception):
@@ -76,14 +77,20 @@ class ScenarioContext(FaultRunner):
         # Items on which clients outside the recorded history place holds, so that the history alone
         # cannot explain their stock.
         self.items_with_holds: set[str] = set()
+        # By the name of a check: the items that other clients must leave alone for it to hold.
+        self.assumed_untouched: dict[str, Collection[str]] = {}
         # The status of each killed replica before the kill, by name.
         self.memory = {} if memory is None else memory
 
     # --- findings ---
 
-    def check(self, name: str, passed: object, detail: str = "") -> None:
-        """Add the result of a condition that must hold."""
+    def check(
+        self, name: str, passed: object, detail: str = "", *, untouched: Collection[str] = ()
+    ) -> None:
+        """Add the result of a condition that must hold. If other clients of a shared store turn out
+        to have ordered or changed one of the items `untouched`, a failure counts as skipped."""
         self.result.checks.append(Finding(name, bool(passed), detail))
+        self.assumed_untouched[name] = untouched
 
     def evidence(self, name: str, shown: object, detail: str = "") -> None:
         """Add proof that the fault happened; without it the scenario is "not shown"."""

@@ -6,6 +6,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any
 
+from emporium.core.contracts.messages.audit_requests import AskSummary, StateSummary
 from emporium.lab.cluster import port as cluster
 from emporium.lab.cluster.port import MemberStatus
 from tests.support.fakes.fake_replicas import FLAPS, NO_FAILBACK, NO_FAULT, Process, ReplicatedStore
@@ -180,6 +181,15 @@ class FakeCluster:
             "chain": state.chain,
             "items": json.loads(state.items) if process.role == "catalog" else {},
         }
+
+    def summary(self, name: str, rows: Sequence[int] = ()) -> StateSummary:
+        process = self.store.processes[name]
+        with self.store.lock:
+            return self.store.respond(process.role, process.replica, AskSummary(tuple(rows)))
+
+    def request_counts(self, name: str) -> dict[str, int]:
+        with self.store.lock:
+            return dict(self.store.processes[name].requests)
 
     def wait_until(self, condition: Any, deadline_s: float, what: str) -> None:
         cluster.wait_until(condition, deadline_s, what, poll_s=0.01)

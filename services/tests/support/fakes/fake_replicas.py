@@ -1,6 +1,7 @@
 """The fake store as nine processes, with elections, a cache and activity logs."""
 
 import itertools
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -39,6 +40,7 @@ class Process:
     paused: bool = False
     epoch: int = 1
     event_counts: dict[str, int] = field(default_factory=dict)
+    requests: Counter[str] = field(default_factory=Counter)  # by path
     log: list[str] = field(default_factory=list)
     address: str = "127.0.0.1:9"
     missed: list[str] = field(default_factory=list)  # lines of updates while it was away
@@ -170,6 +172,7 @@ class ReplicatedStore(FakeStore):
             process = self.processes[name]
             if not process.pid:
                 return None
+            process.requests[request.path] += 1
             if process.role != "frontend":
                 return self._handle_direct(process, request)
             if request.path == "/v1/cluster":

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import Counter
 from typing import Any
 
 from emporium.core.ops.json_client import get_body
@@ -9,6 +10,7 @@ from emporium.core.ops.json_client import get_body
 STATUS_TIMEOUT_S = 1.0
 """The default timeout of a request. A paused process accepts connections but never responds."""
 _EVENT = re.compile(r'^emporium_events_total\{.*event="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
+_ROUTE = re.compile(r'^emporium_requests_total\{.*route="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
 _VERSION = re.compile(r'^emporium_build_info\{version="([0-9]+)\.([0-9]+)', re.MULTILINE)
 _METRIC = re.compile(
     r'^([a-z_]+)(?:\{id="[0-9]+",(?:le="([^"]+)",)?role="[a-z]+"\})? ([0-9.e+]+)$', re.MULTILINE
@@ -29,6 +31,14 @@ def read_event_counts(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[
     """The number of events of each kind, from the metrics of a process."""
     found = _EVENT.findall(_get_text(health, "/metrics", timeout_s))
     return {event: int(float(count)) for event, count in found}
+
+
+def read_request_counts(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> Counter[str]:
+    """The number of completed HTTP requests of each route, from the metrics of a process."""
+    counts: Counter[str] = Counter()
+    for route, count in _ROUTE.findall(_get_text(health, "/metrics", timeout_s)):
+        counts[route] += int(float(count))
+    return counts
 
 
 def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, float]:
