@@ -23,7 +23,7 @@ from emporium.lab.report.results import ScenarioResult
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import SCARCE_ITEM
-from emporium.lab.scenarios.post_run_checks import StoreAudit
+from emporium.lab.scenarios.store_audit import StoreAudit
 from emporium.lab.workload.recording import LoadSettings
 
 # Slow enough to leave CPU time for the rollouts.

@@ -1,7 +1,15 @@
-"""`make test-job` passes on each design, fails on a lost order, and refuses a real shop."""
+"""`make test-job` passes on each design and beside a buyer, fails on a lost order, and refuses a
+real shop."""
+
+import itertools
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import pytest
 
+from emporium import Order
 from emporium_e2e._default_job import DEFAULT_JOB_S, DEFAULT_SCENARIOS, passed_in
 from emporium_e2e.cluster import ROOT
 from emporium_e2e.steps import Steps, report
@@ -45,6 +53,42 @@ def test_a_design_passes(design: str, empty: Shop, steps: Steps) -> None:
         install(empty, f"--values={CHART / f'values-{design}.yaml'}")
         with steps.step(f"run `make test-job` on {design}"):
             assert passed_in(make_test_job(empty)) == DESIGNS[design]
+
+
+@contextmanager
+def buyer(shop: Shop) -> Iterator[None]:
+    """Order, hold, cancel, restock and reprice an item several times a second."""
+    stop = threading.Event()
+
+    def use() -> None:
+        for number in itertools.count():
+            store.lookup("mug")
+            store.buy("mug")
+            held = store.place_order({"mug": 2}, "buyer", hold_seconds=2)
+            if isinstance(held, Order) and number % 2:
+                store.cancel(held.number)
+            store.change("mug", price=500 + number, restock=1)
+            if stop.wait(0.2):
+                return
+
+    with shop.open_store() as store, ThreadPoolExecutor(1) as pool:
+        store.create_item("mug", price=500, stock=1_000)
+        using = pool.submit(use)
+        try:
+            yield
+        finally:
+            stop.set()
+            using.result()
+
+
+def test_the_job_passes_beside_a_buyer(empty: Shop) -> None:
+    """No scenario here deletes a frontend, which would end the buyer's port-forward."""
+    with empty.evidence_of_failure():
+        install(empty)
+        with buyer(empty):
+            output = make_test_job(empty, "1 3 5 6 9 13")
+    assert passed_in(output) == [1, 3, 5, 6, 9, 13]
+    assert "golden logs" in output
 
 
 def test_a_lost_order_fails_the_job(empty: Shop) -> None:

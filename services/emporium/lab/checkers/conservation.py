@@ -1,12 +1,12 @@
 """Checks that no purchase was lost, duplicated or oversold, and that the replicas agree.
 
 Each check is a pure function of digests (each replica's summary of its state), orders and a
-history, and returns a `Finding`. The data must be collected after the load has stopped and the
-replicas have converged.
+history, and returns a `Finding`. `check_all` needs an idle store whose replicas have converged.
+In a busy store, each digest must be compared with the orders at its own position of the ledger.
 """
 
 from collections import Counter
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
 from emporium.admin.inspect.digests import Digest
 from emporium.admin.inspect.findings import Finding
@@ -69,12 +69,13 @@ def _contradictions(operation: Operation, order: Order | None) -> list[str]:
     return []
 
 
-def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
+def conserved(digests: Iterable[Digest], orders_at: Callable[[Digest], Iterable[Order]]) -> Finding:
     """Check that stock = initial + restocked + sold back - bought, for each item on every catalog
-    replica. Each replica's totals of bought and sold-back units must also match `orders`."""
-    bought, sold = _totals(orders)
+    replica. Each replica's totals of bought and sold-back units must also match the orders at
+    its position of the ledger, which `orders_at` returns."""
     wrong, count = [], 0
     for digest in digests:
+        bought, sold = _totals(orders_at(digest))
         if digest.role != "catalog":
             wrong += _order_errors(digest, bought, sold)
             continue
@@ -141,14 +142,15 @@ def _item_errors(
 def nothing_oversold(
     digests: Iterable[Digest], orders: Iterable[Order], reduced: Container[str] = ()
 ) -> Finding:
-    """Check that no stock is negative, either at the end or during a replay of the orders.
+    """Check that no stock is negative, either at the end or during a replay of the orders,
+    which must be those at the newest catalog digest.
 
     The times of restocks are unknown, so the replay applies them all first. An operator may have
     lowered the stock of the `reduced` items. Applying that first could make a valid order look
     oversold, so only the final stock of these items is checked.
     """
     wrong, inventory = [], {}
-    for digest in digests:
+    for digest in sorted(digests, key=lambda digest: digest.applied):
         if digest.role == "catalog":
             inventory = dict(digest.inventory)
             for item, counts in digest.inventory.items():
@@ -197,7 +199,7 @@ def check_all(
     length = max((digest.length for digest in digests), default=0)
     return [
         replicas_equal(digests),
-        conserved(digests, orders),
+        conserved(digests, lambda _: orders),
         nothing_oversold(digests, orders, reduced),
         numbers_without_gap(orders, length),
         one_order_per_request(orders),

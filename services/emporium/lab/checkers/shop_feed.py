@@ -2,10 +2,11 @@
 feed and its HTTP clients' history into the checker's records."""
 
 import math
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from itertools import takewhile
+from itertools import islice, takewhile
 from typing import Any
 
 import msgspec
@@ -16,17 +17,18 @@ from emporium.client import feed
 from emporium.client.http_client import Client, Order
 from emporium.client.orders import READ, RESTOCK, Line
 from emporium.core.contracts.messages import shop_requests as requests
-from emporium.core.contracts.messages.catalog_requests import QueryItem, QueryTopic
-from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, ItemState
+from emporium.core.contracts.messages.catalog_requests import QueryItem
+from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, RELEASED, ItemState
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.contracts.rules.attributes import SHOWN_ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.extended import with_item_values
 from emporium.core.contracts.rules.limits import LINEARIZABLE
 from emporium.lab.checkers import shop
-from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation, now_ns
+from emporium.lab.checkers.conservation import SHOWN
+from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.lab.checkers.order_operations import CANCEL, CONFIRM, lines_of
-from emporium.lab.checkers.shop_history import Call, Event, Page, SeenOrder
-from emporium.lab.checkers.shop_model import ShopModel
+from emporium.lab.checkers.shop_history import Call, Event, Page, ReadStock, SeenOrder
+from emporium.lab.checkers.shop_model import ShopModel, Versions
 
 Fields = Mapping[str, Any]
 
@@ -42,24 +44,48 @@ class ShopFeed:
         # By order number: the units that an order took from other items through `uses`, such as a
         # hall's seats for a ticket (PROTOCOL 6.8). Orders that took none are absent.
         self._used: dict[int, tuple[Line, ...]] = {}
+        # By order number: the ledger row and the new state of each later change.
+        self._changes: defaultdict[int, list[tuple[int, str]]] = defaultdict(list)
         self._start = 0  # the number of pending events before the current run
+        self._end = self._end_row = 0  # the pending events and the ledger rows at the run's end
+        self.edited: set[str] = set()  # items with an `item.changed` event
+        # The items that other clients have ordered or changed since the first run began.
+        self.written_by_others: set[str] = set()
 
     def begin(self, client: Client) -> None:
         """Record the current end of the feed as the start of a test run. Raises StoreError."""
-        self._read(client)
+        self.read(client)
         self._start = len(self._pending)
+
+    def end(self, client: Client) -> None:
+        """Record the current end of the feed as the end of a test run. Whatever is read from the
+        store afterwards must be at least this recent. Raises StoreError."""
+        self._end_row = self.read(client)
+        self._end = len(self._pending)
 
     def events(self, client: Client) -> list[Event]:
         """Read the feed to its end, and return the events not yet checked. Raises StoreError."""
-        self._read(client)
+        self.read(client)
         return self._pending
 
-    def with_used(self, client: Client, orders: Sequence[Order]) -> list[Order]:
-        """Fill in the `used` field of `orders` from the feed, because order listings omit it.
-        Raises StoreError."""
-        self._read(client)
-        used = self._used
-        return [replace(o, used=used[o.number]) if o.number in used else o for o in orders]
+    def as_of(self, orders: Sequence[Order], row: float) -> list[Order]:
+        """Prepare listed orders for a comparison with the stock after ledger row `row`. An order
+        has returned its units only if it was released by then. Also fills in the field `used`,
+        which listings omit."""
+        found = []
+        for listed in orders:
+            order = listed
+            if used := self._used.get(order.number):
+                order = replace(order, used=used)
+            for at, state in self._changes.get(order.number, ()):
+                if state in RELEASED:
+                    order = replace(order, state=CANCELLED if at <= row else CONFIRMED)
+            found.append(order)
+        return found
+
+    def states_since_end(self, number: int) -> list[str]:
+        """The states that an order has entered since `end`."""
+        return [state for row, state in self._changes.get(number, ()) if row > self._end_row]
 
     def check(
         self,
@@ -69,26 +95,22 @@ class ShopFeed:
         restock: AutomaticRestock | None,
         shared_items: Collection[str],
     ) -> Finding:
-        """Check the history, all `orders` and all items of an idle store against its feed.
+        """Check the history, all items, and the `orders` listed since `end` against the feed.
 
         Clients outside the history may place, confirm and cancel their own orders, and write items.
         They may set the stock only of `shared_items` and of items that no operation in `history`
         names. Raises StoreError.
         """
-        items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())
-        self._read(client)
+        items = [_item(msgspec.to_builtins(each)) for each in client.items()]
+        self.read(client)
         keys = {order.number: order.request_id for order in orders}
         final = {order.number: _order(msgspec.to_builtins(order)) for order in orders}
-        now = now_ns()
-        every_order = requests.ListOrders(0, 0, LINEARIZABLE)
-        calls = [
-            *(call for each in history if (call := _call(each, final))),
-            Call("audit", now, now, every_order, Page(tuple(final.values()))),
-            Call("audit", now, now, QueryTopic("", LINEARIZABLE), Page(items)),
-        ]
+        by_key = {keys[number]: order for number, order in final.items()}
+        calls = [call for each in history if (call := _call(each, final, by_key))]
         own_keys = {each.request_id for each in history if each.request_id}
+        restocked = {each.item for each in history if each.kind == RESTOCK}
         own_items = {item for each in history for item in _items(each)} - {*shared_items}
-        own_items -= {each.item for each in history if each.kind == RESTOCK}
+        own_items -= restocked
 
         model = self._model
         model.untimed = self._start
@@ -100,7 +122,8 @@ class ShopFeed:
             old = model.items.get(event.subject.item, position - 1)
             return old is None or old.stock == event.subject.stock or old.item not in own_items
 
-        if not model.items:
+        is_first_run = not model.items
+        if is_first_run:
             model.legacy = _legacy(self._pending)
         events = (
             replace(each, key=keys.get(each.subject.number, ""))
@@ -117,18 +140,74 @@ class ShopFeed:
             start=self._start,
             foreign=foreign,
         )
+        if finding.passed and (wrong := self._wrong_listings([*final.values()], items)):
+            finding = Finding(finding.name, passed=False, detail="\n".join(wrong))
+        self._note_others(self._start if is_first_run else 0, own_keys, restocked)
         del self._pending[: len(model.events)]
         self._start = 0
         model.forget_events()
         return finding
 
-    def _read(self, client: Client) -> None:
+    def _wrong_listings(self, orders: Sequence[SeenOrder], items: Sequence[ItemState]) -> list[str]:
+        """Compare the listings with the model. A listing has several pages, between which others
+        may write, so each entry may be as of any position since `end`."""
+        model = self._model
+        window = range(self._end, len(model.events) + 1)
+        wrong = list(_unlike(orders, model.orders, window, lambda order: order.number))
+        if not 0 < window.start <= model.legacy:
+            wrong += _unlike(items, model.items, window, lambda item: item.item)
+        return wrong[:SHOWN]
+
+    def _note_others(self, after: int, own_keys: set[str], restocked: set[str]) -> None:
+        model = self._model
+        for before, event in enumerate(model.events[after:], after):
+            subject = event.subject
+            if isinstance(subject, SeenOrder):
+                if event.key not in own_keys:
+                    self.written_by_others |= {line.item for line in subject.lines + subject.used}
+            elif model.items.get(subject.item, before) not in (None, subject):
+                self.written_by_others |= {subject.item} - restocked
+
+    def read(self, client: Client) -> int:
+        """Read the feed to its end. Returns the number of ledger rows that it covers, with which a
+        cursor begins. Raises StoreError."""
         while True:
             events, self._cursor = client.read_events(self._cursor)
             if not events:
-                return
+                return int(self._cursor.partition("-")[0])
             self._pending += map(_event, events)
-            self._used |= {e.order.number: e.order.used for e in events if e.order and e.order.used}
+            for event in events:
+                self._index(event)
+
+    def _index(self, event: feed.Event) -> None:
+        if event.item and event.type == "item.changed":
+            self.edited.add(event.item.item)
+        if (order := event.order) is None:
+            return
+        if order.used:
+            self._used[order.number] = order.used
+        if event.previous_state:
+            row = int(event.id.partition(".")[0])
+            self._changes[order.number].append((row, order.state))
+
+
+def _unlike[Key, Value](
+    listed: Sequence[Value],
+    versions: Versions[Key, Value],
+    window: range,
+    key: Callable[[Value], Key],
+) -> Iterator[str]:
+    """Describe each entry of a listing that is wrong at every position of `window`, and the first
+    entry that is missing although it existed throughout."""
+    for missing in islice(versions.values(window.start), len(listed), len(listed) + 1):
+        yield f"the listing ends before {missing}"
+    final = versions.values(window[-1])
+    for seen in listed:
+        newest = next(final, None)
+        if newest is None or not any(
+            versions.get(key(newest), position) == seen for position in reversed(window)
+        ):
+            yield f"the listing has {seen}, but the feed has {newest}"
 
 
 def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> list[Operation]:
@@ -164,14 +243,18 @@ def _legacy(events: Sequence[Event]) -> int:
     return sum(1 for _ in old) if upgraded else 0
 
 
-def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
+def _call(
+    operation: Operation, final: Mapping[int, SeenOrder], by_key: Mapping[str, SeenOrder]
+) -> Call | None:
     """Convert an operation for the shop checker. None if it reveals nothing about the state."""
     fields, key = operation.request, operation.request_id
-    request: QueryItem | requests.SettleOrder | requests.PlaceOrder | Purchase
-    response: Page | SeenOrder | requests.Rejection | None
+    request: QueryItem | ReadStock | requests.SettleOrder | requests.PlaceOrder | Purchase
+    response: Page | SeenOrder | requests.Rejection | int | None
     if operation.kind == READ and operation.response:
         request = QueryItem(operation.item, LINEARIZABLE)
         response = Page((_item(operation.response),))
+    elif operation.kind == READ and operation.outcome == OK:
+        request, response = ReadStock(operation.item), operation.stock
     elif operation.kind in (CONFIRM, CANCEL):
         if operation.reason == "unauthorized":
             return None
@@ -187,6 +270,8 @@ def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
     elif fields:
         request = Purchase(fields["item"], fields["quantity"], fields["side"], key, forwarded=False)
         response = _placed(operation)
+        if response is None and operation.acknowledged and key in by_key:
+            response = replace(by_key[key], state="", replaced_by=0)
     else:
         return None
     returned = operation.invoked if operation.returned is None else operation.returned

@@ -88,6 +88,13 @@ class SeenAvailability:
     at: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class ReadStock:
+    """A read that returns only an item's stock, such as the bookstore's `/lookup`."""
+
+    item: str
+
+
 KeyedWrite = PlaceOrder | Purchase | CreateItems | EditItems
 Read = ListOrders | QueryItem | QueryTopic | SearchItems | ReadEvents
 
@@ -100,8 +107,8 @@ class Call:
     process: str
     invoked: int
     returned: int
-    request: KeyedWrite | SettleOrder | Read | ReadAvailability
-    response: SeenOrder | Page | Rejection | SeenAvailability | None
+    request: KeyedWrite | SettleOrder | Read | ReadAvailability | ReadStock
+    response: SeenOrder | Page | Rejection | SeenAvailability | int | None
 
     def __str__(self) -> str:
         """Format the request and its response as one line, with times in ms."""

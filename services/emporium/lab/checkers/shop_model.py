@@ -59,7 +59,7 @@ class IllegalEventError(Exception):
     """The rules do not allow an event at its position."""
 
 
-class _Versions[Key, Value]:
+class Versions[Key, Value]:
     """A mapping that keeps old values, so that it can be read as of any feed position."""
 
     def __init__(self) -> None:
@@ -69,9 +69,11 @@ class _Versions[Key, Value]:
         return len(self._versions)
 
     def put(self, key: Key, position: int, value: Value) -> None:
+        """Give a key a new value from `position` on."""
         self._versions.setdefault(key, []).append((position, value))
 
     def get(self, key: Key, position: int) -> Value | None:
+        """A key's value at `position`, or None if it had none yet."""
         versions = self._versions.get(key, [])
         count = bisect_right(versions, position, key=itemgetter(0))
         return versions[count - 1][1] if count else None
@@ -187,14 +189,14 @@ class ShopModel:
     ) -> None:
         self.legacy, self._level_5 = legacy, level_5
         self.events: list[Event] = []
-        self.items: _Versions[str, ItemState] = _Versions()
-        self.orders: _Versions[int, SeenOrder] = _Versions()
+        self.items: Versions[str, ItemState] = Versions()
+        self.orders: Versions[int, SeenOrder] = Versions()
         # The units in held and confirmed orders, for each (customer, item).
-        self._units: _Versions[tuple[str, str], int] = _Versions()
+        self._units: Versions[tuple[str, str], int] = Versions()
         # For each order number: the idempotency key, and the `uses` with which it was placed.
         self._placements: dict[int, tuple[str, _Uses]] = {}
         self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # order numbers by customer
-        self._occupied: _Versions[str, int] = _Versions()
+        self._occupied: Versions[str, int] = Versions()
         # The held and confirmed units of each item that were ordered directly, not through `uses`.
         self._ordered: Counter[str] = Counter()
         # Disagreements between the feed and the model's occupied units, by position and item.

@@ -22,6 +22,7 @@ from emporium.lab.checkers.shop_history import (
     Read,
     ReadAvailability,
     ReadEvents,
+    ReadStock,
     SeenAvailability,
     SeenOrder,
 )
@@ -35,7 +36,7 @@ def fits(model: ShopModel, call: Call, position: int) -> bool:
     """Whether the call's response is correct in the state after `position` feed events. For a
     write, that state must already include the write's effect."""
     request, response = call.request, call.response
-    if isinstance(request, Read | ReadAvailability):
+    if isinstance(request, Read | ReadAvailability | ReadStock):
         return _any_read_fits(model, request, response, position)
     if isinstance(request, shop.SettleOrder):
         order = model.orders.get(request.number, position)
@@ -61,8 +62,11 @@ def fits(model: ShopModel, call: Call, position: int) -> bool:
 
 
 def _any_read_fits(
-    model: ShopModel, request: Read | ReadAvailability, seen: object, position: int
+    model: ShopModel, request: Read | ReadAvailability | ReadStock, seen: object, position: int
 ) -> bool:
+    if isinstance(request, ReadStock):
+        found = model.items.get(request.item, position)
+        return 0 < position <= model.legacy or (found is not None and found.stock == seen)
     if not isinstance(request, ReadAvailability):
         return isinstance(seen, Page) and _read_fits(model, request, seen, position)
     item = model.items.get(request.item, position)

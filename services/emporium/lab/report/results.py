@@ -76,6 +76,11 @@ class Report:
         """The report as Markdown: a table, then the details of each scenario."""
         return scenarios.text(self.to_plain())
 
+    def without_files(self) -> Report:
+        """A copy that names no history file, for a reader who gets only the text."""
+        results = [dataclasses.replace(each, history="") for each in self.results]
+        return dataclasses.replace(self, results=results)
+
     def to_html(self) -> str:
         """The report as a self-contained HTML page."""
         return scenarios.page(self.to_plain())

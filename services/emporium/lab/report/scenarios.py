@@ -5,10 +5,12 @@ It is built from `Report.to_plain()`, so it can be rebuilt from the JSON file.
 
 import textwrap
 import time
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from typing import Any, Final
 
 from emporium.admin.inspect.findings import Finding
+from emporium.core.ops.terminal import plural
 from emporium.lab.report import timeline, writer
 from emporium.lab.report.document import (
     Block,
@@ -56,14 +58,18 @@ def text(report: Mapping[str, Any]) -> str:
 
 
 def _overall(report: Mapping[str, Any]) -> Paragraph:
-    passed = sum(each["verdict"] == "passed" for each in report["results"])
-    skipped = f"; {len(report['left_out'])} skipped" if report["left_out"] else ""
-    detail = f"{passed} of {len(report['results'])} scenarios{skipped}"
+    verdicts = Counter(each["verdict"] for each in report["results"])
+    counts = [f"{plural(verdicts['passed'], 'scenario')} passed", f"{verdicts['failed']} failed"]
+    rare = {"not shown": verdicts["not shown"], "skipped": len(report["left_out"])}
+    detail = ", ".join([*counts, *(f"{count} {word}" for word, count in rare.items() if count)])
     return verdict_line(detail, passed=report["passed"])
 
 
 def _skipped(report: Mapping[str, Any]) -> list[Section]:
-    reasons = [f"{name}: {reason}" for name, reason in report["left_out"].items()]
+    names = defaultdict[str, list[str]](list)
+    for name, reason in report["left_out"].items():
+        names[reason].append(name)
+    reasons = [f"{', '.join(each)}: {reason}" for reason, each in names.items()]
     return [Section("Skipped scenarios", [Bullets(reasons)])] if reasons else []
 
 
@@ -99,6 +105,7 @@ def _section(result: Mapping[str, Any], run: Mapping[str, Any] | None = None) ->
     if run:
         blocks += [timeline.drawing(run), timeline.event_list(run)]
     blocks.append(Checklist([Finding(**each) for each in result["checks"]]))
+    blocks.append(Bullets([f"skipped: {name} ({why})" for name, why in result["skipped"].items()]))
     if evidence := [Finding(**each) for each in result["evidence"]]:
         blocks += [Paragraph("Evidence of the fault:"), Checklist(evidence)]
     figures = ", ".join(

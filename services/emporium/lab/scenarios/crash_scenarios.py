@@ -29,12 +29,20 @@ def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golde
     expected = min(before, COPIES)
     bought = sum(isinstance(result, Recorded) for result in results)
     context.check(
-        f"{expected} of {COPIES} purchases succeed", bought == expected, f"stock was {before}"
+        f"{expected} of {COPIES} purchases succeed",
+        bought == expected,
+        f"stock was {before}",
+        untouched=[BOOK],
     )
     if expected == COPIES:
         golden.compare(context, number, marks, words={})
     after = stock_of(store.lookup_book(BOOK))
-    context.check("a lookup shows the sales", after == before - bought, f"{before} → {after}")
+    context.check(
+        "a lookup shows the sales",
+        after == before - bought,
+        f"{before} → {after}",
+        untouched=[BOOK],
+    )
     check_stock_everywhere(context, store, BOOK, after)
     store.close()
 

@@ -40,6 +40,15 @@ class FeedConsumer:
                 return
             client.next_frontend(None)
 
+    def unread(self, client: Client) -> list[Event]:
+        """Read the events since `follow` ended, without applying them. Raises StoreError."""
+        found: list[Event] = []
+        while True:
+            events, self._cursor = client.read_events(self._cursor)
+            if not events:
+                return found
+            found += events
+
     def apply(self, event: Event) -> None:
         """Apply one event by the rules of docs/selling/events.md."""
         if event.id in self.ids:

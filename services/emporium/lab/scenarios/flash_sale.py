@@ -26,6 +26,7 @@ from emporium.lab.workload.store import Store
 CUSTOMERS: Final = 5_000
 TICKETS: Final = 1_000
 ORDERS_BEFORE_KILL: Final = 100
+OPEN_HOLDS: Final = "holds were open throughout the failover"
 
 
 def unsupported(cluster: Cluster) -> str:
@@ -87,7 +88,8 @@ def _kill_leaders(
     with context.outage(kinds.kill(context.cluster), *leaders) as outage:
         context.all_gone(leaders)
         context.expect_failover(outage)
-        context.evidence("holds were open throughout the failover", holds, f"at least {holds}")
+        context.evidence(OPEN_HOLDS, holds, f"at least {holds}")
+        context.assumed_untouched[OPEN_HOLDS] = [crowd.item]
         rush.result()
         crowd.run(crowd.pay, slow)
     context.all_restarted(outage)
@@ -100,14 +102,15 @@ def _with_orders(customers: Sequence[Customer]) -> int:
 def _sell_out(
     context: ScenarioContext, store: Client, crowd: Crowd, customers: Sequence[Customer]
 ) -> None:
-    """Offer the tickets of expired holds to rejected customers, until nothing is left or held."""
+    """Offer the tickets of expired holds to rejected customers, until nothing is held and no
+    ticket or no customer is left."""
     waiting = (each for each in customers if each.order is None and not each.slow)
 
     def sold_out() -> bool:
         item = store.lookup(crowd.item)
-        if item.stock:
-            crowd.run(crowd.shop, islice(waiting, item.stock))
-        return not item.stock and not item.held
+        if invited := list(islice(waiting, item.stock or 0)):
+            crowd.run(crowd.shop, invited)
+        return not invited and not item.held
 
     context.cluster.wait_until(sold_out, context.options.load_s, "no ticket is available or held")
 
@@ -119,18 +122,24 @@ def _check(
     customers: Sequence[Customer],
     consumer: FeedConsumer,
 ) -> None:
-    orders = store.orders()
+    orders, items = store.orders(), store.items()
     of_sale = [order for order in orders if order.item == item]
-    context.result.checks += flash_sale_checks.check_sale(TICKETS, customers, of_sale)
-    context.result.checks += flash_sale_checks.check_feed(consumer, store.items(), orders)
+    for found in flash_sale_checks.check_sale(TICKETS, customers, of_sale):
+        context.check(found.name, found.passed, found.detail, untouched=[item])
+    later = consumer.unread(store)
+    context.result.checks += flash_sale_checks.check_feed(consumer, items, orders, later)
     expired = sum(order.state == EXPIRED for order in of_sale)
     limited = sum(
         isinstance(attempt, Refused) and attempt.reason == CUSTOMER_LIMIT
         for each in customers
         for attempt in each.excess
     )
-    context.evidence("holds were abandoned", expired, f"{expired} of {len(of_sale)}")
-    context.evidence("customers reached their limit", limited, f"{limited} rejections")
+    for name, count, detail in (
+        ("holds were abandoned", expired, f"{expired} of {len(of_sale)}"),
+        ("customers reached their limit", limited, f"{limited} rejections"),
+    ):
+        context.evidence(name, count, detail)
+        context.assumed_untouched[name] = [item]
     context.result.figures.update(
         customers=sum(each.order is not None or bool(each.rejections) for each in customers),
         acknowledged=len(of_sale),

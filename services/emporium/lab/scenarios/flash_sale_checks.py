@@ -7,7 +7,7 @@ from dataclasses import replace
 from emporium.admin.inspect.findings import Finding
 from emporium.client._types import OrderState
 from emporium.client.catalog import stock_of
-from emporium.client.http_client import Order, ReadItem
+from emporium.client.http_client import Event, Order, ReadItem
 from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK
 from emporium.core.contracts.messages.events import CONFIRMED, EXPIRED
 from emporium.lab.checkers.orders import in_full
@@ -63,20 +63,32 @@ def _wrong_outcomes(customers: Sequence[Customer], orders: Sequence[Order]) -> I
 
 
 def check_feed(
-    consumer: FeedConsumer, items: Sequence[ReadItem], orders: Sequence[Order]
+    consumer: FeedConsumer,
+    items: Sequence[ReadItem],
+    orders: Sequence[Order],
+    later: Sequence[Event] = (),
 ) -> list[Finding]:
-    """Compare the consumer's state with all items and orders of the store."""
+    """Compare the consumer's state with all items and orders of the store. `later` are the events
+    that other clients caused while those were listed, so an entry may be as of any of them."""
     stock = {item.item: (stock_of(item), item.held) for item in items}
-    rebuilt = {item: (units, consumer.held[item]) for item, units in consumer.stock.items()}
     states = {order.number: order.state for order in orders}
+
+    def rebuilt(item: str) -> tuple[int, int] | None:
+        return (consumer.stock[item], consumer.held[item]) if item in consumer.stock else None
+
+    wrong_items = sorted({*stock, *consumer.stock})
+    wrong_orders = sorted({*states, *consumer.states})
+    for event in (None, *later):
+        if event is not None:
+            consumer.apply(event)
+        wrong_items = [each for each in wrong_items if stock.get(each) != rebuilt(each)]
+        wrong_orders = [n for n in wrong_orders if states.get(n) != consumer.states.get(n)]
     differences = [
-        f"item {item}: (stock, held) is {stock.get(item)}, but {rebuilt.get(item)} in the feed"
-        for item in stock | rebuilt
-        if stock.get(item) != rebuilt.get(item)
+        f"item {item}: (stock, held) is {stock.get(item)}, but {rebuilt(item)} in the feed"
+        for item in wrong_items
     ] + [
         f"order {number} is {states.get(number)}, but {consumer.states.get(number)} in the feed"
-        for number in states | consumer.states
-        if states.get(number) != consumer.states.get(number)
+        for number in wrong_orders
     ]
     return [
         _finding(

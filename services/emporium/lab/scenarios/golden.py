@@ -9,6 +9,9 @@ client's number.
 
 After a crash (scenarios 5-8), a request may be retried, so a client or the catalog may log it more
 than once. Updates and orders must still appear exactly once.
+
+The lines do not say who sent a request. So if other clients have used a shared store, a comparison
+that does not match is skipped.
 """
 
 import contextlib
@@ -21,7 +24,7 @@ from dataclasses import dataclass
 from importlib import resources
 
 from emporium.lab.cluster.port import DeadlinePassedError
-from emporium.lab.scenarios import log_marks
+from emporium.lab.scenarios import books, log_marks, other_clients
 from emporium.lab.scenarios.context import ScenarioContext
 
 CLIENT, CACHE = "client", "cache"
@@ -47,6 +50,7 @@ class Marks:
 
     lengths: dict[str, int]
     client: int
+    traffic: other_clients.Traffic
     away: str = ""
 
 
@@ -86,11 +90,12 @@ def _marked(context: ScenarioContext) -> tuple[str, ...]:
 def mark(context: ScenarioContext, away: str = "") -> Marks:
     """Record the current end of each activity log, after waiting for delayed lines. `away` is a
     replica that is down. Raises DeadlinePassedError if the wait times out."""
+    traffic = other_clients.traffic(context)
     marked = [replica for role in _marked(context) for replica in context.replicas(role)]
     lengths = log_marks.mark(context, [replica for replica in marked if replica.name != away])
     others = [name for name in _names(context) if name not in lengths]
     lengths.update({name: len(context.cluster.logs(name)) for name in others})
-    return Marks(lengths, len(context.log.lines()), away)
+    return Marks(lengths, len(context.log.lines()), traffic, away)
 
 
 def without(marks: Marks, name: str) -> Marks:
@@ -172,13 +177,24 @@ def compare(
         own = [line for line in found.get(name, []) if not line.startswith(RESYNC)]
         return _difference(lines, own, **how)
 
-    def same() -> bool:
+    disturbed = False
+
+    def is_decided() -> bool:
+        nonlocal disturbed
         found.clear()
         found.update(written(context, marks, racing=racing))
-        return not any(difference(name, lines) for name, lines in expected.items())
+        if not any(difference(name, lines) for name, lines in expected.items()):
+            return True
+        disturbed = other_clients.traffic(context).since(marks.traffic)
+        return disturbed
 
     with contextlib.suppress(DeadlinePassedError):  # the checks below show the difference
-        context.cluster.wait_until(same, context.options.settle_s, "the logs are complete")
+        context.cluster.wait_until(is_decided, context.options.settle_s, "the logs are complete")
+    if disturbed:
+        context.result.skipped["golden logs"] = "other clients' requests are in the activity logs"
+        return
     for name, lines in sorted(expected.items()):
         wrong = difference(name, lines)
-        context.check(f"golden log: {name}", not wrong, wrong or f"{len(lines)} lines")
+        context.check(
+            f"golden log: {name}", not wrong, wrong or f"{len(lines)} lines", untouched=books.ALL
+        )

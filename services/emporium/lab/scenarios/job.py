@@ -171,7 +171,7 @@ def _run(chosen: argparse.Namespace, cluster: KubernetesCluster) -> int:
         )
         # A later round is empty if all chosen scenarios need a fresh store.
         passed = passed and (report.passed or (number > 1 and not report.results))
-        print_marked(report.to_text())
+        print_marked(report.without_files().to_text())
         _collect_report(cluster)  # the files of a pod that has ended can't be read
     return os.EX_OK if passed else 1
 
@@ -219,6 +219,7 @@ def _options(chosen: argparse.Namespace) -> Options:
         longest_gap_s=chosen.longest_gap,
         repeats=chosen.repeats,
         next_tag=chosen.next_tag,
+        shared=True,
     )
 
 

@@ -19,8 +19,8 @@ from emporium.lab.faults import kinds
 from emporium.lab.faults.runner import Outage
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.lab.scenarios.context import Options, ScenarioContext
-from emporium.lab.scenarios.post_run_checks import StoreAudit
 from emporium.lab.scenarios.runner import Scenario, keep_logs, play, show_kinds
+from emporium.lab.scenarios.store_audit import StoreAudit
 
 ROUND_PURCHASES = 10
 """The number of purchases to wait for between two faults, with `waiting`."""

@@ -1,143 +1,132 @@
-"""Checks the store's state and the clients' history after each scenario, once the load has stopped
-and the replicas have converged."""
+"""Checks the store's state and the clients' history after each scenario, once its own load has
+stopped. Other clients may still be using the store."""
 
 import contextlib
 from collections.abc import Sequence
+from functools import partial
 
 from emporium.admin.inspect.digests import AutomaticRestock, Digest
 from emporium.admin.inspect.findings import Finding
-from emporium.client.orders import READ, Order
+from emporium.client.http_client import Client
+from emporium.client.orders import READ, RESTOCK, Order
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
-from emporium.core.contracts.roles import GROUPS
 from emporium.lab.checkers import conservation, linearizability
-from emporium.lab.checkers.history import Operation
+from emporium.lab.checkers.history import OK, Operation
 from emporium.lab.checkers.order_operations import Tally
-from emporium.lab.checkers.orders import terms
-from emporium.lab.checkers.shop_feed import ShopFeed, plain_part
-from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
+from emporium.lab.checkers.shop_feed import plain_part
+from emporium.lab.cluster.port import DeadlinePassedError
+from emporium.lab.scenarios import other_clients
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.workload.store import Store
+from emporium.lab.scenarios.store_audit import Reading, StoreAudit, read_digests, replicas_equal
 
-SAMPLES = 20
-"""The approximate number of listed orders that are also fetched individually."""
-FEWEST_DIGESTS = 2
-"""The minimum number of digests (summaries of a replica's state): one from each group."""
 SHOWN_VIOLATIONS = 3
 CHECKED = "orders"
 """The key in `result.figures` for the number of new orders. Absent if the store was not checked."""
 KINDS_FIGURE = "checked"
 """The key in `result.figures` for the number of orders of each kind."""
+OTHERS_FIGURE = "orders_of_others"
 
 
-class StoreAudit:
-    """Reads the state of the store over HTTP, and checks that no order changes between two
-    readings."""
-
-    def __init__(self) -> None:
-        self._known: dict[int, Order] = {}
-        self.feed = ShopFeed()
-
-    def digests(self, context: ScenarioContext) -> list[Digest]:
-        """Wait for the replicas to converge, and return their digests, even after a timeout."""
-        found: list[Digest] = []
-
-        def equal() -> bool:
-            found[:] = _digests(context)
-            return bool(found) and conservation.replicas_equal(found).passed
-
-        with contextlib.suppress(DeadlinePassedError):  # the check will show the difference
-            context.cluster.wait_until(
-                equal, context.options.settle_s, "the replicas have converged"
-            )
-        return found
-
-    def orders(self, context: ScenarioContext) -> list[Order]:
-        """List all orders. Check that earlier orders are unchanged, and that a sample can be read
-        by number."""
-        store = Store(context.cluster.frontends(), token=context.cluster.operator_token())
-        try:
-            found = store.orders()
-            sample = {order.number: order for order in found[:: max(1, len(found) // SAMPLES)]}
-            alone = {number: store.order(number) for number in sample}
-        finally:
-            store.close()
-        now = {order.number: order for order in found}
-        lost = [
-            f"{was} changed to {now.get(n)}"
-            for n, was in self._known.items()
-            if terms(now.get(n)) != terms(was)
-        ]
-        context.check("orders never change", not lost, "; ".join(lost[:5]))
-        differs = [f"{n}: {alone[n]}" for n in sample if not _same(alone[n], now[n])]
-        context.check("each order can be read by its number", not differs, "; ".join(differs[:5]))
-        self._known = now
-        return found
-
-
-def _same(read: Order | None, listed: Order) -> bool:
-    """Whether two reads of an order agree."""
-    return read is not None and terms(read) == terms(listed) and read.state == listed.state
-
-
-def _digests(context: ScenarioContext) -> list[Digest]:
-    found = []
-    for role in GROUPS:
-        for replica in context.replicas(role):
-            if not replica.answers and not replica.pid and not replica.process:
-                # The replica is dead; scenarios that require its recovery check that themselves.
-                continue
-            try:
-                found.append(Digest.of(replica.name, role, context.cluster.digest(replica.name)))
-            except FaultInjectionError:
-                return []
-    return found
-
-
-def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str, int], int]:
-    """The stock of every item and the number of orders, before a scenario starts. Raises
-    FaultInjectionError."""
-    digests = [digest for digest in audit.digests(context) if digest.role == "catalog"]
-    if not digests:
-        raise FaultInjectionError("no catalog replica returned a digest")
-    best = max(digests, key=lambda digest: digest.applied)
+def stock_before(context: ScenarioContext, audit: StoreAudit) -> Digest:
+    """The catalog's state before a scenario starts. Raises FaultInjectionError."""
+    replicas_equal(context)  # only waits; the check follows the scenario
     if has_carts(context):
         with context.operator() as store:
             audit.feed.begin(store)
-    return {item: counts["stock"] for item, counts in best.inventory.items()}, best.length
+    return _newest(read_digests(context, ["catalog"]))
 
 
-def check_store(
-    context: ScenarioContext, audit: StoreAudit, initial: dict[str, int], ordered: int
-) -> None:
+def _newest(digests: Sequence[Digest]) -> Digest:
+    return max((each for each in digests if each.role == "catalog"), key=lambda each: each.applied)
+
+
+def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> None:
     """Check the replicas, the orders and the history's linearizability, and add the results to
-    `context`. `initial` and `ordered` are the stock and the order count from `stock_before`."""
+    `context`. `before` comes from `stock_before`."""
     history = context.recorder.operations()
-    digests = audit.digests(context)
-    if len(digests) < FEWEST_DIGESTS:
-        context.check("digests", passed=False, detail="some replicas returned no digest")
-        return
-    orders = audit.orders(context)
+    context.result.checks.append(replicas_equal(context))
     carts = has_carts(context) or any("lines" in each.request for each in history)
-    if carts:
-        with context.operator() as store:
-            orders = audit.feed.with_used(store, orders)
-    context.result.checks += conservation.check_all(digests, orders, history)
-    new = [order for order in orders if order.number > ordered]
-    rule = next((digest.restock for digest in digests if digest.restock), None)
-    shared = context.items_with_holds
-    used = {line.item for each in orders for line in each.used}
-    plain = plain_part(history, shared | used)
+    with context.operator() as store:
+        reading = audit.read(context, store, has_feed=carts)
+        _check_ledger(context, audit, reading, has_feed=carts)
+        _check_history(context, audit, store, before, reading, has_feed=carts)
+    _report_kinds(context, Tally(history), carts=carts)
+    new = [order for order in reading.orders if order.number > before.length]
+    context.result.figures[CHECKED] = len(new)
+    if context.options.shared:
+        own = {each.request_id for each in history}
+        foreign = [each for each in new if each.request_id not in own]
+        context.result.figures[OTHERS_FIGURE] = len(foreign)
+        written = audit.feed.written_by_others
+        if not carts:
+            written |= {each.item for each in foreign}
+            written |= _restocked_by_others(history, before, _newest(reading.digests))
+        other_clients.skip_disturbed_checks(context, written)
+
+
+def _check_ledger(
+    context: ScenarioContext, audit: StoreAudit, reading: Reading, *, has_feed: bool
+) -> None:
+    digests, orders = reading.digests, reading.orders
+    orders_at, catalog = partial(audit.orders_at, orders), _newest(digests)
+    reduced: set[str] = set()
+    if context.options.shared:
+        restocked = {item for item, counts in catalog.inventory.items() if counts["restocked"]}
+        reduced = audit.feed.edited if has_feed else restocked
+    context.result.checks += [
+        conservation.conserved(digests, orders_at),
+        conservation.nothing_oversold(digests, orders_at(catalog), reduced),
+        conservation.numbers_without_gap(orders, max(each.length for each in digests)),
+        conservation.one_order_per_request(orders),
+        conservation.acknowledged_are_there(orders, context.recorder.operations()),
+    ]
+
+
+def _check_history(
+    context: ScenarioContext,
+    audit: StoreAudit,
+    store: Client,
+    before: Digest,
+    reading: Reading,
+    *,
+    has_feed: bool,
+) -> None:
+    """Check that the history is linearizable. Only the feed tells when other clients wrote, so it
+    alone decides about the items that they may have changed."""
+    history, catalog = context.recorder.operations(), _newest(reading.digests)
+    orders = audit.orders_at(reading.orders, catalog)
+    shared = set(context.items_with_holds)
+    if context.options.shared and has_feed:
+        shared |= catalog.inventory.keys()
+    elif context.options.shared:
+        shared |= _restocked_by_others(history, before, catalog)
+        for item in sorted(shared & {each.item for each in history}):
+            why = f"other clients' restocks can be judged only from feature level {EVENTS_LEVEL}"
+            context.result.skipped[f"reads of item {item} linearizable"] = why
+    plain = plain_part(history, shared | {line.item for each in orders for line in each.used})
     extended_ids = {each.request_id for each in history} - {each.request_id for each in plain}
-    items = {each.item for each in (plain if carts else new)} - shared
+    new = [order for order in orders if order.number > before.length]
+    items = {each.item for each in (plain if has_feed else new)} - shared
     counted = [each for each in new if each.item in items and each.request_id not in extended_ids]
-    finding = reads_linearizable(plain, initial, counted, rule)
-    if finding.passed and carts:
-        with context.operator() as store:
-            complete = audit.feed.check(store, history, orders, rule, shared)
+    initial = {item: counts["stock"] for item, counts in before.inventory.items()}
+    finding = reads_linearizable(plain, initial, counted, catalog.restock)
+    if finding.passed and has_feed:
+        complete = audit.feed.check(store, history, reading.orders, catalog.restock, shared)
         finding = Finding(finding.name, complete.passed, complete.detail)
     context.result.checks.append(finding)
-    _report_kinds(context, Tally(history), carts=carts)
-    context.result.figures[CHECKED] = len(new)
+
+
+def _restocked_by_others(history: Sequence[Operation], before: Digest, after: Digest) -> set[str]:
+    """The items whose restocked units differ from those that the history explains."""
+    expected = {item: counts["restocked"] for item, counts in before.inventory.items()}
+    for each in history:
+        if (each.kind, each.outcome) == (RESTOCK, OK):
+            expected[each.item] = expected.get(each.item, 0) + each.quantity
+    return {
+        item
+        for item, counts in after.inventory.items()
+        if counts["restocked"] != expected.get(item)
+    }
 
 
 def has_carts(context: ScenarioContext) -> bool:

@@ -11,11 +11,13 @@ from emporium.client.http_client import Recorded, Refused, StoreError
 from emporium.client.outcomes import PurchaseOutcome
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
-from emporium.lab.scenarios import books, golden
+from emporium.lab.scenarios import books, golden, other_clients
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.workload.store import Store
 
 EVEN_READS = 12
+DISTURBED_ROUNDS = 5
+BALANCED = "reads are balanced across live replicas"
 UNKNOWN_STOCK = -1
 CACHE_READY_S = 20.0
 
@@ -73,10 +75,10 @@ def search_twice(context: ScenarioContext) -> None:
     answers = [
         store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in books.TOPICS
     ]
-    context.check("both searches of a topic agree", answers[:2] == answers[2:])
+    context.check("both searches of a topic agree", answers[:2] == answers[2:], untouched=books.ALL)
     counts = [len(answer.get("result", [])) for answer in answers[:2]]
     expected = [sum(book.topic == topic for book in shelf.books) for topic in books.TOPICS]
-    context.check("all books are found", counts == expected, f"{counts}")
+    context.check("all books are found", counts == expected, f"{counts}", untouched=books.ALL)
     golden.compare(context, 1, marks, variant=shelf.golden)
 
 
@@ -91,7 +93,9 @@ def lookup_twice(context: ScenarioContext) -> None:
         first, second = store.lookup_book(item), store.lookup_book(item)
         if (first.stock, second.stock) != (stock, stock) or first.title != second.title:
             wrong.append(f"book {item}: {first}, {second}")
-    context.check("both lookups of a book are correct", not wrong, "; ".join(wrong))
+    context.check(
+        "both lookups of a book are correct", not wrong, "; ".join(wrong), untouched=books.ALL
+    )
     golden.compare(context, 2, marks, variant=shelf.golden)
 
 
@@ -105,10 +109,11 @@ def buy_until_gone(context: ScenarioContext) -> None:
         all(isinstance(result, Recorded) for result in results[:3])
         and isinstance(results[3], Refused),
         _kinds(results),
+        untouched=["1"],
     )
     golden.compare(context, 3, marks)
     seen = [store.lookup_book("1").stock for _ in range(3)]
-    context.check("the cache shows the sale", seen == [0, 0, 0], f"{seen}")
+    context.check("the cache shows the sale", seen == [0, 0, 0], f"{seen}", untouched=["1"])
     check_stock_everywhere(context, store, "1", 0)
     check_even_load(context)
 
@@ -132,7 +137,9 @@ def race_for_the_last(context: ScenarioContext) -> None:
         thread.join(60)
     won = sum(isinstance(result, Recorded) for result in results)
     lost = sum(isinstance(result, Refused) for result in results)
-    context.check("three clients win, one loses", (won, lost) == (3, 1), _kinds(results))
+    context.check(
+        "three clients win, one loses", (won, lost) == (3, 1), _kinds(results), untouched=["2"]
+    )
     golden.compare(context, 4, marks, racing=True)
     check_stock_everywhere(context, context.store(logged=False), "2", 0)
 
@@ -170,6 +177,7 @@ def check_stock_everywhere(context: ScenarioContext, store: Store, item: str, st
         f"all catalog replicas report stock {stock} for book {item}",
         set(seen.values()) == {stock},
         ", ".join(f"{name} {count}" for name, count in seen.items()),
+        untouched=[item],
     )
 
 
@@ -180,12 +188,15 @@ def check_even_load(context: ScenarioContext) -> None:
     Each read searches for a unique topic, so it misses the cache. All reads go through one
     frontend, because each frontend has its own round robin. The reads are repeated if a replica
     joins or leaves meanwhile, according to either the replicas' status or that frontend's view.
-    Uneven reads are also repeated if an open web UI's listings took turns in the round robin.
+    Uneven reads are also repeated if an open web UI's listings took turns in the round robin, or
+    the reads of a shared store's other clients. If they disturb several rounds, only a live replica
+    without any read, or a dead replica with one, is a failure.
     """
     store = context.store(logged=False, recorded=False)
     replicas = context.replicas("catalog")
     word = ""
     counts: dict[str, int] = {}
+    disturbed: list[dict[str, int]] = []  # the counts of uneven rounds beside other clients
 
     def listings() -> int:
         logs = (context.cluster.logs(replica.name) for replica in replicas)
@@ -207,6 +218,7 @@ def check_even_load(context: ScenarioContext) -> None:
         nonlocal replicas, word
         replicas, view = context.replicas("catalog"), _view(store)
         word, listed = uuid.uuid4().hex[:8], listings()
+        served = other_clients.requests(context)
         for number in range(EVEN_READS):
             store.get(f"/search?topic=even-{word}-{number}")
         if view != _view(store) or _identities(replicas) != _identities(
@@ -214,7 +226,12 @@ def check_even_load(context: ScenarioContext) -> None:
         ):
             return False
         count_reads()
-        return _is_even(counts, replicas) or listings() == listed
+        if _is_even(counts, replicas):
+            return True
+        if other_clients.requests(context) > served + EVEN_READS:
+            disturbed.append(dict(counts))
+            return len(disturbed) == DISTURBED_ROUNDS
+        return listings() == listed
 
     try:
         what = f"the set of replicas is stable for {EVEN_READS} reads"
@@ -222,8 +239,12 @@ def check_even_load(context: ScenarioContext) -> None:
     except DeadlinePassedError:  # use the last round of reads
         count_reads()
     store.close()
+    used = {name for each in disturbed for name, count in each.items() if count}
+    if len(disturbed) == DISTURBED_ROUNDS and used == {r.name for r in replicas if r.healthy}:
+        context.result.skipped[BALANCED] = "other clients' reads take turns in the round robin"
+        return
     detail = ", ".join(f"{name} {count}" for name, count in counts.items())
-    context.check("reads are balanced across live replicas", _is_even(counts, replicas), detail)
+    context.check(BALANCED, _is_even(counts, replicas), detail)
 
 
 def _is_even(counts: dict[str, int], replicas: list[MemberStatus]) -> bool:

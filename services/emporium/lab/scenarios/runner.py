@@ -8,7 +8,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from emporium.admin.inspect.digests import Digest
 from emporium.core.contracts.roles import GROUPS
+from emporium.core.ops.terminal import plural
 from emporium.lab.checkers import history
 from emporium.lab.cluster import fault_injection as agent
 from emporium.lab.cluster.port import (
@@ -41,11 +43,11 @@ from emporium.lab.scenarios.needs import Needs, StoreProfile
 from emporium.lab.scenarios.post_run_checks import (
     CHECKED,
     KINDS_FIGURE,
-    StoreAudit,
     check_store,
     stock_before,
     wait_for_every_kind,
 )
+from emporium.lab.scenarios.store_audit import StoreAudit
 from emporium.lab.scenarios.timed_faults import latency
 from emporium.lab.workload.store import Store
 
@@ -286,8 +288,8 @@ def run(
             report.left_out[scenario.name] = why
         else:
             runs.append(_impossible(scenario, why) if why else scenario)
-    for name, why in report.left_out.items():
-        progress(f"{name} skipped: {why}")
+    if report.left_out:
+        progress(f"Skipping {plural(len(report.left_out), 'scenario')}; the report says why.")
     report.write(output_dir, "scenarios")  # replaces that of an earlier run
     if runs:
         with Store(cluster.frontends(), token=cluster.operator_token()) as operator:
@@ -353,6 +355,8 @@ def _line(result: ScenarioResult) -> str:
     bad = [found.detail if found.name == _POSSIBLE else found.name for found in failed]
     if bad or result.error:
         parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
+    if result.skipped:
+        parts.append(f"not judged beside other clients: {'; '.join(result.skipped)}")
     return ", ".join(parts)
 
 
@@ -381,7 +385,7 @@ def play(
     """Run one scenario, and then check the store's state, even if the scenario raised an error.
     Returns False if the store was in no state to begin it."""
     began, result = time.monotonic(), context.result
-    before: list[tuple[dict[str, int], int]] = []
+    before: list[Digest] = []
     crash = scenario.follows_a_crash
     _attempt(context, lambda: before.append(prepare(context, audit, allow_dead_replica=crash)))
     if before:
@@ -393,7 +397,7 @@ def play(
             _attempt(context, lambda: finish(context))
         if result.error:
             _attempt(context, context.wait_healthy)
-        _attempt(context, lambda: check_store(context, audit, *before[0]))
+        _attempt(context, lambda: check_store(context, audit, before[0]))
     if CHECKED not in result.figures:
         result.figures["store"] = "not checked"
     result.seconds = time.monotonic() - began
@@ -418,11 +422,9 @@ def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
         context.result.error = "\n".join([*context.result.error.splitlines(), *lines])
 
 
-def prepare(
-    context: ScenarioContext, audit: StoreAudit, *, allow_dead_replica: bool
-) -> tuple[dict[str, int], int]:
-    """Restart dead processes, unless `allow_dead_replica`. Returns the stock and the number of
-    orders before the scenario."""
+def prepare(context: ScenarioContext, audit: StoreAudit, *, allow_dead_replica: bool) -> Digest:
+    """Restart dead processes, unless `allow_dead_replica`. Returns the catalog's state before the
+    scenario."""
     if not allow_dead_replica:
         down = [r.name for r in context.cluster.replicas() if not r.pid and not r.process]
         if down:

@@ -16,8 +16,8 @@ from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.lab.report.results import ScenarioResult
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import SCARCE_ITEM, scenario_items
-from emporium.lab.scenarios.post_run_checks import StoreAudit
 from emporium.lab.scenarios.runner import Scenario, play
+from emporium.lab.scenarios.store_audit import StoreAudit
 from emporium.local.folder import StoreFolder, write_json
 from emporium.local.launcher import SERVE, Launcher
 from emporium.local.readiness import status_of, wait_until_answers

@@ -24,7 +24,8 @@ from emporium.lab.report.results import PASSED, Report, ScenarioResult
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import scenario_items
-from emporium.lab.scenarios.post_run_checks import KINDS_FIGURE, StoreAudit
+from emporium.lab.scenarios.post_run_checks import KINDS_FIGURE
+from emporium.lab.scenarios.store_audit import StoreAudit
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import DEFAULT_COUNTS

@@ -69,6 +69,16 @@ def test_any_missing_or_repeated_event_is_detected(at):
     assert not _feed_passes(FEED[: at + 1] + FEED[at:])
 
 
+@pytest.mark.parametrize(("stock", "passed"), [(2, True), (0, True), (1, False)])
+def test_a_listing_may_be_as_of_any_later_event(stock, passed):
+    """It must not be older: the stock was 1 before the consumer's position."""
+    consumer = FeedConsumer()
+    for event in FEED[:3]:
+        consumer.apply(event)
+    findings = check_feed(consumer, [replace(ITEM, stock=stock)], [EXPIRED, PAID], FEED[3:])
+    assert all(finding.passed for finding in findings) == passed
+
+
 def test_the_consumer_counts_used_items():
     """The SDK separates them from the lines."""
     consumer = FeedConsumer()

@@ -12,6 +12,7 @@ import pytest
 from emporium.admin.public_ports import PLAIN
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.port import CUT, KILL, SLOW_DISK
+from emporium.lab.report import results
 from emporium.lab.scenarios import job, runner
 from tests.support.fakes import fake_store
 from tests.support.fakes.healing_cluster import HealingCluster
@@ -58,6 +59,15 @@ def test_the_defaults_pass_and_list_what_does_not_run(run: Run) -> None:
     assert status == 0, report
     assert [result["number"] for result in report["results"]] == [9]
     assert len(report["left_out"]) == len(job.KNOWN) - 1
+
+
+def test_the_output_counts_each_verdict_and_names_no_file(run: Run, capsys) -> None:
+    """Only the text leaves the pod. The skipped scenarios share one line of the progress."""
+    run("2 9 12 14 23", bug=fake_store.LOSE)
+    progress, report = capsys.readouterr().out.split(results.BEGIN)
+    assert sum("kip" in line for line in progress.splitlines()) == 1
+    assert "1 scenario passed, 1 failed, 3 skipped" in report
+    assert ".jsonl" not in report
 
 
 def test_a_lost_order_fails_the_job(run: Run) -> None:

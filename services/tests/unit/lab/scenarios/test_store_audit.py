@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from emporium import Line, Order
-from emporium.lab.scenarios import post_run_checks
+from emporium.lab.scenarios import store_audit
 
 HELD = Order(1, "key", "ticket", 1, "buy", "held", "ada", (Line("ticket", 1, 45),))
 
@@ -16,9 +16,9 @@ HELD = Order(1, "key", "ticket", 1, "buy", "held", "ada", (Line("ticket", 1, 45)
 )
 def test_only_the_state_of_an_order_may_change(change, monkeypatch):
     """`==` ignores all three fields."""
-    audit, context, store = post_run_checks.StoreAudit(), Mock(), Mock()
-    monkeypatch.setattr(post_run_checks, "Store", Mock(return_value=store))
+    audit, context, store = store_audit.StoreAudit(), Mock(), Mock()
+    monkeypatch.setattr(store_audit, "read_digests", Mock(return_value=[]))
     for order in (HELD, replace(HELD, **change)):
         store.orders.return_value, store.order.return_value = [order], order
-        audit.orders(context)
+        audit.read(context, store, has_feed=False)
     assert all(call.args[1] for call in context.check.call_args_list) == ("state" in change)

@@ -1,0 +1,76 @@
+"""Verdicts beside other clients, on the fake store, which has no event feed."""
+
+import dataclasses
+
+import pytest
+
+from emporium.lab.report.results import FAILED, PASSED
+from emporium.lab.scenarios import purchase_scenarios, runner
+from emporium.lab.scenarios.items import LOAD_ITEMS
+from tests.support.fakes import fake_replicas, fake_store
+from tests.support.fakes.fake_cluster import FakeCluster
+from tests.support.other_clients import other_clients, plain_round
+from tests.support.sampling import sampled
+from tests.unit.lab.scenarios.test_scenarios import QUICK
+
+SHARED = dataclasses.replace(QUICK, shared=True, settle_s=5, purchases=110)
+
+
+def run_beside_others(name, output, bug="", items=LOAD_ITEMS[-1:], options=SHARED):
+    with FakeCluster.open(bug) as cluster, other_clients(cluster, items, plain_round, 0.002):
+        report = runner.run(cluster, [name], output, lambda _line: None, options)
+    return report.results[0], report.to_text()
+
+
+@pytest.mark.parametrize("name", sampled(["3", "9", "1", "2", "4", "5", "8", "13"]))
+def test_a_correct_store_passes(name, tmp_path):
+    result, text = run_beside_others(name, tmp_path)
+    assert result.verdict == PASSED, text
+    assert all(name in text and why in text for name, why in result.skipped.items())
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize(
+    ("bug", "name", "checks"),
+    sampled(
+        [
+            (fake_store.LOSE, "9", {"no acknowledged purchase lost", "order numbers without gap"}),
+            (fake_store.OVERSELL, "4", {"three clients win, one loses", "nothing oversold"}),
+            (fake_store.CHANGE, "9", {"no acknowledged purchase lost", "conservation"}),
+            (fake_store.DOUBLE, "13", {"no duplicate order"}),
+            (fake_store.GAP, "9", {"order numbers without gap"}),
+            (fake_store.STALE, "9", {"reads linearizable"}),
+            (fake_store.UNEQUAL, "2", {"replicas equal"}),
+            (fake_store.NOT_CONSERVED, "1", {"conservation"}),
+            (fake_replicas.UNEVEN, "3", {purchase_scenarios.BALANCED}),
+        ],
+        2,
+    ),
+)
+def test_each_injected_bug_fails(bug, name, checks, tmp_path):
+    result, text = run_beside_others(name, tmp_path, bug)
+    assert result.verdict == FAILED
+    assert checks <= {found.name for found in result.checks if not found.passed}, text
+
+
+def test_an_idle_shared_store_is_held_to_its_golden_logs(tmp_path):
+    """Extra lines alone are no evidence of other clients."""
+    options = dataclasses.replace(SHARED, settle_s=0.2)
+    with FakeCluster.open(fake_replicas.UNCACHED) as cluster:
+        (result,) = runner.run(cluster, ["1"], tmp_path, lambda _line: None, options).results
+    assert (result.verdict, result.skipped) == (FAILED, {})
+
+
+def test_a_customer_who_takes_the_scenarios_book_fails_no_check(tmp_path):
+    """The purchase comes after the run has found the books unused."""
+    with FakeCluster.open() as cluster:
+
+        def buy_first(context):
+            cluster.store.buy("2", 1, "buy", "a-customers-order")
+            purchase_scenarios.race_for_the_last(context)
+
+        known = [dataclasses.replace(each, run=buy_first) for each in runner.choose(["4"])]
+        options = dataclasses.replace(SHARED, settle_s=0.2)
+        report = runner.run(cluster, [], tmp_path, lambda _line: None, options, known)
+    assert report.passed, report.to_text()
+    assert "three clients win, one loses" in report.results[0].skipped
