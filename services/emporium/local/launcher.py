@@ -597,6 +597,6 @@ def last_lines(path: Path, count: int) -> list[str]:
     try:
         with path.open("rb") as file:
             file.seek(max(0, file.seek(0, os.SEEK_END) - 256 * 1024))
-            return file.read().decode("utf-8", "replace").splitlines()[-count:]
+            return file.read().decode("utf-8", "replace").splitlines()[-count:] if count else []
     except OSError:
         return []

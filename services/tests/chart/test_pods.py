@@ -461,6 +461,20 @@ def test_a_backup_of_an_archived_release_asks_for_an_archive(
     assert "--archive" in run("restore", tmp_path / "file", "--data", tmp_path / "restored")
 
 
+def test_logs_shows_the_events_of_pods(root: Path, run) -> None:
+    """`-n` with a name is the namespace. The activity lines would bury the events."""
+    roles = ("catalog", "order")
+    pods = [(role, {"metadata": {"name": f"bookstore-emporium-{role}-0"}}) for role in roles]
+    (root / "pods").write_text(json.dumps(pods))
+    for role in roles:
+        lines = [f"time=1 old-{role}", f"time=2 new-{role}", *["query_by_item,1"] * 50]
+        (root / f"bookstore-emporium-{role}-0").write_text("\n".join(lines))
+    where = ("-n", "shop", "--store", "bookstore-emporium")
+    assert run("logs", *where, "-n", "1").split()[2::3] == ["new-catalog", "new-order"]
+    assert run("logs", "order", *where).splitlines() == ["time=1 old-order", "time=2 new-order"]
+    assert "kubectl --namespace shop logs -f" in run("logs", "-f", *where, code=2)
+
+
 @pytest.mark.parametrize("result", ["Succeeded", "Failed"])
 def test_the_audit_log_includes_finished_backups(root: Path, run, result: str) -> None:
     """A waiting backup has no log, and a recent backup does not shorten the period covered."""

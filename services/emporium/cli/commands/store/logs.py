@@ -1,22 +1,38 @@
 """`logs`: show the logs of a store's processes, or its audit log."""
 
 import argparse
+import re
 import time
 from pathlib import Path
 
 from emporium.cli.selection.options import KUBERNETES, Use, declare
 from emporium.cli.selection.release import release_of
-from emporium.cli.shared import audit
+from emporium.cli.shared import audit, pod_logs
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, chosen_names, folder_of
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ops.config.arguments import whole_number
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher, last_lines
 
 FOLLOW_S = 0.2
+DEFAULT_LINES = 20
+_line_count = whole_number(0, 100_000)
+
+
+class _LinesOrNamespace(argparse.Action):
+    """`-n` is the number of lines, as in `tail`, or the namespace, as in the other commands."""
+
+    def __call__(
+        self, _parser: object, arguments: argparse.Namespace, value: object, _flag: object = None
+    ) -> None:
+        setattr(arguments, "lines" if isinstance(value, int) else "namespace", value)
+
+
+def _number_or_name(text: str) -> int | str:
+    return _line_count(text) if re.fullmatch(r"[-+]?[0-9.]*", text) else text
 
 
 def register(commands: Commands) -> None:
@@ -34,10 +50,17 @@ def register(commands: Commands) -> None:
     )
     parser.add_argument(
         "--lines",
-        "-n",
-        type=whole_number(0, 100_000),
+        type=_line_count,
         metavar="N",
         help="number of recent lines to show from each log (default: 20; with --audit, all)",
+    )
+    parser.add_argument(
+        "-n",
+        action=_LinesOrNamespace,
+        type=_number_or_name,
+        dest="lines",
+        metavar="N|NAMESPACE",
+        help="short for --lines with a number, and for --namespace with a name (default: none)",
     )
     parser.add_argument(
         "--audit", action="store_true", help="show who changed or exported what, as one log"
@@ -49,19 +72,20 @@ def register(commands: Commands) -> None:
 def show_logs(arguments: argparse.Namespace, console: Console) -> int:
     """Print the end of each log file, even if the store has stopped. With `--follow`, keep printing
     new lines."""
+    release = release_of(arguments)
     if arguments.audit:
-        release = release_of(arguments)
         if arguments.names and not release:
             named = _log_files(folder_of(arguments), arguments.names)
             arguments.names = [path.stem for path in named]
         return audit.show(arguments, release, console)
-    if arguments.namespace:
-        raise CommandLineError("--namespace requires --audit; use `kubectl logs` for other lines")
+    count = DEFAULT_LINES if arguments.lines is None else arguments.lines
+    if release:
+        return pod_logs.show(arguments, release, count, console)
     paths = _log_files(folder_of(arguments), arguments.names)
     width = max(len(path.stem) for path in paths)
     positions = {path: path.stat().st_size for path in paths}
     for path in paths:
-        for line in last_lines(path, 20 if arguments.lines is None else arguments.lines):
+        for line in last_lines(path, count):
             _show(console, path, line, width, len(paths))
     while arguments.follow:
         for path in paths:

@@ -38,6 +38,11 @@ def test_a_role_selects_its_logs_once(logs, words, shown):
     assert logs(words) == (0, shown)
 
 
+def test_n_with_a_number_is_the_number_of_lines(logs):
+    """With a name, it is the namespace, as in the other commands."""
+    assert (logs("order-0 -n 1"), logs("order-0 -n0")) == ((0, ["order-0"]), (0, []))
+
+
 @pytest.mark.parametrize("words", ["cache", "cat", "catalog-9", "*", "order-leader", "order x"])
 def test_a_word_that_selects_nothing_is_an_error(logs, words):
     """A stopped store has no leader."""
