@@ -79,6 +79,7 @@ def _report(
         mode=modes.get(report.role),
         note=divergence_note(row) or _silence_note(row, health),
         gauges=catalog_fields(row) | condition_fields(row),
+        leader_change=row.get("leader_change"),
     )
 
 

@@ -13,6 +13,7 @@ from emporium.cli.shared.console import Console
 from emporium.core.contracts.health.processes import STARTING
 from emporium.core.contracts.health.store_health import FrontendHealth
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
+from emporium.core.contracts.messages.leader_changes import explain
 from emporium.core.contracts.messages.replica_gauges import (
     ReplicaGauges,
     archive_fields,
@@ -70,6 +71,7 @@ class ProcessReport:
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
+    leader_change: dict[str, Any] | None = None  # a leader's `LeaderChange`
     gauges: dict[str, Any] | None = None  # further fields of its status
 
 
@@ -159,6 +161,7 @@ def _report(
         ledger_mismatch=_flag(status, "ledger_mismatch"),
         diverged=_flag(status, "diverged"),
         feature_level=_number(status, "feature_level"),
+        leader_change=status.get("leader_change"),
     )
 
 
@@ -197,6 +200,11 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
         _show_pods(console, reports)
     else:
         _show_columns(console, reports, HEAD)
+    for each in reports:
+        if each.leading and (change := each.leader_change):
+            why = explain(change["cause"], each.role, change["previous"])
+            since = time_text(change["at"] - change["at"] % 1000)
+            console.line(f"{each.role}-{each.id} has led since {since} ({why}).")
     for each in reports:
         if archive := archive_fields((each.leading and each.gauges) or {}):
             _show_archive(console, archive)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     CapacityGauges,
     CatalogCondition,
@@ -89,7 +90,8 @@ def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
         for stream in streams:
             if stream.peer.role == "frontend":
                 for record in _records(status, streams):
-                    stream.send(record)
+                    if not record.min_version or stream.version >= record.min_version:
+                        stream.send(record)
 
 
 def _records(status: Mapping[str, Any], streams: Sequence[Stream]) -> list[Record]:
@@ -102,6 +104,8 @@ def _records(status: Mapping[str, Any], streams: Sequence[Stream]) -> list[Recor
     records.append(LedgerCopy(bool(status.get("starting") or status.get("copying_ledger"))))
     if "overfull_items" in status:
         records.append(CapacityGauges(status["overfull_items"]))
+    if "leader_change" in status:
+        records.append(LeaderChange(**status["leader_change"]))
     if "voters" in status:
         records.append(_configuration(status, streams))
     return [*records, _condition(status, streams)]

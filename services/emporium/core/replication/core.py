@@ -23,6 +23,7 @@ transitions (`states`), and its `_after_*` methods list the consequences of each
     Reads                   linearizable reads
     Membership              changing the voters
     LeadershipTransfer      handing the leadership over
+    LeaderChanges           explaining a change of leader
     StateTransfer           fetching rows and a snapshot
     LevelChange             raising the feature level
     Fitness                 measuring disks and links
@@ -43,10 +44,14 @@ import math
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from msgspec.structs import asdict
+
+from emporium.core.contracts.messages.leader_changes import TransferCause
 from emporium.core.replication import effects as fx
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
 from emporium.core.replication.election.election import Election
+from emporium.core.replication.election.leader_changes import LeaderChanges
 from emporium.core.replication.election.log_sync import LogSync
 from emporium.core.replication.election.policies import policy_of
 from emporium.core.replication.election.transfer import LeadershipTransfer
@@ -144,6 +149,7 @@ class Core:
         self.follower = Follower(replica, outbox, writer)
         self.reads = Reads(replica, outbox, tracker, rounds)
         self.transfer = LeadershipTransfer(replica, outbox, tracker, policy)
+        self.leader_changes = LeaderChanges(replica, outbox)
         self.fitness = Fitness(replica, outbox)
         self.leases = leases(replica, outbox, rounds)
         self.time = StampedTime(replica, machine)
@@ -194,6 +200,7 @@ class Core:
             m.AskReadIndex: self.reads.on_ask,
             m.ReadIndex: self.reads.on_read_index,
             m.TimeoutNow: self.transfer.on_timeout_now,
+            TransferCause: self.leader_changes.on_announced,
         }
 
     def _event_handlers(self) -> dict[type, Callable[[Any], ev.Happened]]:
@@ -306,7 +313,10 @@ class Core:
 
     def status(self) -> dict[str, object]:
         """Return this replica's status, for operators and test scenarios."""
-        return status.status(self.replica) | {"can_commit": self.leadership.can_commit()}
+        found = status.status(self.replica) | {"can_commit": self.leadership.can_commit()}
+        if self.replica.leading and (change := self.leader_changes.own):
+            found["leader_change"] = asdict(change)
+        return found
 
     def heartbeat(self) -> m.Heartbeat:
         """Build a heartbeat from the current state."""
@@ -430,6 +440,7 @@ class Core:
 
     def _after_campaign_due(self, _due: ev.CampaignDue) -> ev.Happened:
         self.become(State.PRE_CANDIDATE)
+        self.leader_changes.campaign_due()
         return self.election.start_pre_vote()
 
     def _after_pre_vote_won(self, _won: ev.PreVoteWon) -> None:
@@ -468,9 +479,10 @@ class Core:
         self.leadership.begin()  # its no-op is the first entry of the epoch
         self.time.begin()
         self.leases.begin(self.transfer.table_for(won))
+        why = self.leader_changes.observe(replica.id, won.epoch)
         self._observe_leader(replica.id, won.epoch, transferring=False)
         self.reads.leader_changed()
-        self.outbox.report("leadership_began", f"epoch {won.epoch}")
+        self.outbox.report("leadership_began", f"epoch {won.epoch}{why}")
 
     def _after_stepped_down(self, event: ev.SteppedDown) -> None:
         if event.why in (NO_MAJORITY, NO_PROGRESS):
@@ -498,6 +510,7 @@ class Core:
         self.become(State.TRANSFERRING)
         self._heartbeat_now()
         self.transfer.start(due)
+        self.leader_changes.announce(self.transfer.cause_of(due))
         return self.transfer.go_on()
 
     def _after_transfer_ready(self, _ready: ev.TransferReady) -> None:
@@ -557,7 +570,8 @@ class Core:
             self.transfer.leader_changed(replica.leader_id, transferred=transferred)
             replica.leader_epoch, replica.leader_id = epoch, leader
             if leader != replica.id:
-                self.outbox.report("leader_observed", f"epoch {epoch}, led by {leader}")
+                why = self.leader_changes.observe(leader, epoch)
+                self.outbox.report("leader_observed", f"epoch {epoch}, led by {leader}{why}")
         replica.leader_observed, replica.leader_transferring = replica.now, transferring
         self.election.timer.leader_observed()
         if replica.leading and leader != replica.id:

@@ -20,6 +20,7 @@ import math
 from collections import deque
 from collections.abc import Sequence
 
+from emporium.core.contracts.messages import leader_changes as causes
 from emporium.core.replication import effects as fx
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
@@ -199,12 +200,21 @@ class LeadershipTransfer:
         lag = self.replica.log.last_index - self.tracker.progress(peer.id).match
         return f"replica {peer.id} lacks {lag} entries, more than a batch"
 
+    def cause_of(self, due: ev.TransferDue) -> str:
+        """Why a transfer is due, in the order in which `_choose` decides."""
+        replica = self.replica
+        if due.chosen:
+            return causes.REQUESTED
+        if replica.shutting_down or replica.removed:
+            return causes.SHUTDOWN if replica.shutting_down else causes.REMOVED
+        return causes.IMPAIRED if replica.id in replica.impaired else causes.FAILBACK
+
     def start(self, due: ev.TransferDue) -> None:
         """Record the start of a transfer. The leader has already stopped accepting proposals."""
         self._due, self._requested, self._since = due, math.inf, self.replica.now
         if not due.chosen:
             self._backoff.started(due.target, self.replica.now)
-        self.outbox.report("transfer_started", f"to {due.target}")
+        self.outbox.report("transfer_started", f"to {due.target} ({self.cause_of(due)})")
 
     def go_on(self) -> ev.Happened:
         """Wait until all proposals are committed and the target has them, and then until the target

@@ -14,6 +14,7 @@ from emporium.core.contracts.messages.fault_requests import (
     DiskAndLinkFaults,
     StreamFault,
 )
+from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     REFRESH_MS,
     CapacityGauges,
@@ -65,6 +66,7 @@ class FaultWatch:
         self._states: dict[str, str] = {}
         self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # with arrival time
         self._capacity: dict[tuple[str, int], dict[str, object]] = {}
+        self._leader_changes: dict[tuple[str, int], LeaderChange] = {}
         self._copying_until: dict[tuple[str, int], float] = {}
         self._conditions: dict[tuple[str, int], tuple[ReplicaCondition, float]] = {}
         self.groups = {role: GroupWatch(role, clock) for role in GROUPS}
@@ -75,6 +77,8 @@ class FaultWatch:
             self._gauges[_role, _replica] = record, self._clock.now_ms()
         elif isinstance(record, CapacityGauges):
             self._capacity[_role, _replica] = asdict(record)
+        elif isinstance(record, LeaderChange):
+            self._leader_changes[_role, _replica] = record
         elif isinstance(record, ReplicaConfiguration):
             self.groups[_role].received(_replica, record)
         elif isinstance(record, ReplicaCondition):
@@ -126,6 +130,12 @@ class FaultWatch:
         if not gauges.disk_size_bytes:
             del fields["disk_free_bytes"], fields["disk_size_bytes"]
         return fields
+
+    def leader_change(self, role: str, replica: int, epoch: object) -> dict[str, object]:
+        """Return the field of `/v1/cluster` that says how the leader of `epoch` took over. Empty if
+        it has not reported that."""
+        change = self._leader_changes.get((role, replica))
+        return {"leader_change": asdict(change)} if change and change.epoch == epoch else {}
 
     def condition(self, role: str, replica: int, *, healthy: bool) -> dict[str, object]:
         """Return the fields of `/v1/cluster` that describe a replica's condition, such as whether

@@ -17,4 +17,6 @@ def replica_rows(
             who = str(row["role"]), int(str(row["id"]))
             condition = faults.condition(*who, healthy=bool(row["healthy"]))
             row.update(faults.gauges(*who), **condition, faults=faults.of(*who))
+            if row["leading"]:
+                row.update(faults.leader_change(*who, row.get("epoch")))
     return rows

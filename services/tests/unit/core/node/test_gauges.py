@@ -7,6 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     ReplicaGauges,
 )
@@ -20,10 +21,11 @@ from tests.support.in_memory.frontend import make_frontend
 STATUS = {"disk_free_bytes": 5, "disk_size_bytes": 9, "clock_offset_seconds": 1.5}
 
 
-def sent(status, role="frontend"):
+def sent(status, role="frontend", version=wire.NEWEST_MESSAGE_VERSION):
     """The records that a peer decodes."""
     records = []
     stream = SimpleNamespace(peer=Peer(role, 0), send=records.append, rows_requested_at=0)
+    stream.version = version
     gauges.report(status, [stream])
     return [wire.decode(wire.encode(each)) for each in records]
 
@@ -48,6 +50,14 @@ def test_a_file_system_without_a_size_is_unknown(monkeypatch, size):
 def test_only_frontends_get_the_gauges():
     assert ReplicaGauges(5, 9, 1.5) in sent(STATUS)
     assert sent(STATUS, "order") == []
+
+
+def test_a_frontend_of_the_previous_release_gets_no_leader_change():
+    """It would close the stream."""
+    change = {"epoch": 2, "previous": 0, "cause": "shutdown", "at": 5}
+    status = STATUS | {"leader_change": change}
+    assert LeaderChange(**change) in sent(status)
+    assert sent(status, version=13) == sent(STATUS)
 
 
 def test_the_cluster_document_has_the_reported_fields():

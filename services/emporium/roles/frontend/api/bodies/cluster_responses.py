@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 
 from emporium.core.contracts.health.kinds import SEVERITIES, SEVERITY
+from emporium.core.contracts.messages.leader_changes import CAUSES
 from emporium.roles.frontend.api.bodies.responses import Conclusion
 
 Timestamp = Annotated[int, Meta(description="Unix time in ms")]
@@ -29,6 +30,15 @@ class LogSummary(Struct):
     last: int
     commit: int
     runs: list[list[int]]
+
+
+class Takeover(Struct):
+    """When and why a leader took over."""
+
+    epoch: int
+    previous: Annotated[int, Meta(description="The id of the former leader, or -1")]
+    cause: Annotated[str, Meta(description=f"One of {', '.join(CAUSES)}; more may be added")]
+    at: Timestamp
 
 
 class Replica(Struct):
@@ -110,6 +120,7 @@ class Replica(Struct):
         Annotated[str, Meta(description="The replica or history with rows that it lacks, or empty")]
         | UnsetType
     ) = field(default=UNSET, name="missing_orders")
+    _leader_change: Takeover | UnsetType = field(default=UNSET, name="leader_change")
 
 
 class Frontend(Struct):
