@@ -43,12 +43,15 @@ def test_a_healthy_store_passes(busy, names, tmp_path):
     assert not report.results[-1].skipped
 
 
-def look_buy_and_look(context):
+def look_and_buy(context):
     """Use the bookstore's routes, whose responses say least."""
     with context.store() as store:
-        store.lookup_book(ITEM)
-        store.buy_book(ITEM)
-        store.lookup_book(ITEM)
+        for _ in range(20):  # a restock can make a single stale lookup correct
+            store.lookup_book(ITEM)
+            store.buy_book(ITEM)
+
+
+PROBE = [runner.Scenario(1, "probe", look_and_buy)]
 
 
 def miscounted_totals(name):
@@ -116,16 +119,21 @@ BUGS = {
 
 
 @pytest.mark.slow
+def test_the_probe_passes_without_a_bug(busy, tmp_path):
+    report = runner.run(busy, [], tmp_path, print, SHARED, PROBE)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_broken_store_fails(busy, bug, tmp_path, monkeypatch):
     """The bug is injected into what the checks receive from the store."""
     owner, method, broken, check = BUGS[bug]
     with Store(busy.frontends(), token=busy.operator_token()) as store:
         store.cancel(store.place_order({ITEM: 1}).number)
-    known = [runner.Scenario(1, "probe", look_buy_and_look)]
     real = getattr(owner, method)
     monkeypatch.setattr(owner, method, lambda *args, **more: broken(real, *args, **more))
     options = dataclasses.replace(SHARED, settle_s=3)
-    report = runner.run(busy, [], tmp_path, print, options, known)
+    report = runner.run(busy, [], tmp_path, print, options, PROBE)
     failed = [found.name for found in report.results[0].checks if not found.passed]
     assert any(name.startswith(check) for name in failed), report.to_text()
