@@ -13,7 +13,6 @@ from emporium.cli.shared.console import Console
 from emporium.core.contracts.health.processes import STARTING
 from emporium.core.contracts.health.store_health import FrontendHealth
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
-from emporium.core.contracts.messages.leader_changes import explain
 from emporium.core.contracts.messages.replica_gauges import (
     ReplicaGauges,
     archive_fields,
@@ -24,6 +23,7 @@ from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.attribute_kinds import time_text
 from emporium.core.node.gauges import disk_space
 from emporium.core.ops.terminal import plural
+from emporium.core.replication.election.causes import explain
 from emporium.core.replication.feature_levels import levels, unsupported
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
@@ -203,8 +203,9 @@ def show(console: Console, reports: list[ProcessReport]) -> None:
     for each in reports:
         if each.leading and (change := each.leader_change):
             why = explain(change["cause"], each.role, change["previous"])
-            since = time_text(change["at"] - change["at"] % 1000)
-            console.line(f"{each.role}-{each.id} has led since {since} ({why}).")
+            since = time_text(change["at"])
+            console.line(f"{each.role}-{each.id} has led since {since}")
+            console.line(f"  {why}")
     for each in reports:
         if archive := archive_fields((each.leading and each.gauges) or {}):
             _show_archive(console, archive)

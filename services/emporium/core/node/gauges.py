@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     CapacityGauges,
     CatalogCondition,
@@ -24,6 +23,7 @@ from emporium.core.node.row_copying import PATIENCE_MS
 from emporium.core.ops import watched_files
 from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.files import JOURNAL
+from emporium.core.replication.election.causes import LeaderChange
 from emporium.core.replication.state import ReplicaState
 from emporium.core.replication.wire import Record
 

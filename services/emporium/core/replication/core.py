@@ -46,10 +46,10 @@ from typing import Any, Final
 
 from msgspec.structs import asdict
 
-from emporium.core.contracts.messages.leader_changes import TransferCause
 from emporium.core.replication import effects as fx
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
+from emporium.core.replication.election.causes import TransferCause
 from emporium.core.replication.election.election import Election
 from emporium.core.replication.election.leader_changes import LeaderChanges
 from emporium.core.replication.election.log_sync import LogSync

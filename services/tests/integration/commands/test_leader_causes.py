@@ -28,7 +28,7 @@ def test_the_cause_outlives_the_former_leader_and_its_log(capsys):
 
                 cluster.wait_until(shown, 60, f"`status {where}` shows {cause}")
                 main(["status", where])
-                assert f"({cause}: " in capsys.readouterr().out
+                assert f"{cause}: " in capsys.readouterr().out
             assert cause in run_here("logs", leader, data, "--lines=1000")
 
         runner.wait_healthy()

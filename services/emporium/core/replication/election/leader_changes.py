@@ -6,8 +6,8 @@ when it began to campaign. By the time that it wins, the old leader may be back.
 
 import math
 
-from emporium.core.contracts.messages import leader_changes as causes
-from emporium.core.contracts.messages.leader_changes import LeaderChange, TransferCause
+from emporium.core.replication.election import causes
+from emporium.core.replication.election.causes import LeaderChange, TransferCause
 from emporium.core.replication.outbox import Outbox
 from emporium.core.replication.state import PeerState, ReplicaState
 

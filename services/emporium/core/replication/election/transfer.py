@@ -20,10 +20,10 @@ import math
 from collections import deque
 from collections.abc import Sequence
 
-from emporium.core.contracts.messages import leader_changes as causes
 from emporium.core.replication import effects as fx
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
+from emporium.core.replication.election import causes
 from emporium.core.replication.election.policy import Policy
 from emporium.core.replication.election.transfer_backoff import (
     MAX_FAILBACK_DELAY_MS,

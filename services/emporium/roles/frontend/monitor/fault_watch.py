@@ -14,7 +14,6 @@ from emporium.core.contracts.messages.fault_requests import (
     DiskAndLinkFaults,
     StreamFault,
 )
-from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     REFRESH_MS,
     CapacityGauges,
@@ -26,6 +25,7 @@ from emporium.core.contracts.messages.replica_gauges import (
 )
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.clock import SYSTEM, Clock
+from emporium.core.replication.election.causes import LeaderChange
 from emporium.roles.frontend.monitor.configuration import GroupWatch
 from emporium.roles.frontend.monitor.history import ObservedChange
 

@@ -7,7 +7,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.core.contracts.messages.leader_changes import LeaderChange
 from emporium.core.contracts.messages.replica_gauges import (
     ReplicaGauges,
 )
@@ -15,6 +14,7 @@ from emporium.core.net.frames import Peer
 from emporium.core.node import gauges
 from emporium.core.ops.clock import ManualClock
 from emporium.core.replication import wire
+from emporium.core.replication.election.causes import LeaderChange
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
 from tests.support.in_memory.frontend import make_frontend
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.core.contracts.messages.leader_changes import TransferCause
+from emporium.core.replication.election.causes import TransferCause
 from emporium.core.replication.heartbeats.fitness import Fitness
 from tests.unit.core.replication.test_raft_rules import RaftGroup
 

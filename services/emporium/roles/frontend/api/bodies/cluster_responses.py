@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 
 from emporium.core.contracts.health.kinds import SEVERITIES, SEVERITY
-from emporium.core.contracts.messages.leader_changes import CAUSES
+from emporium.core.replication.election.causes import CAUSES
 from emporium.roles.frontend.api.bodies.responses import Conclusion
 
 Timestamp = Annotated[int, Meta(description="Unix time in ms")]
