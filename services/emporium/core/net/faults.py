@@ -5,7 +5,7 @@ Every stream consults the table before it sends. An empty table costs only a che
 operators and tests change it at run time. A partition (`cut`) drops frames but leaves the
 connection open, as a real network does.
 
-The table also holds the process's disk delay, which `node/disk_delay.py` applies, so that faults
+The table also holds the process's disk faults, which `node/disk_delay.py` applies, so that faults
 are listed and cleared in one place.
 """
 
@@ -21,6 +21,7 @@ from emporium.core.ops.clock import SYSTEM
 
 EVERYBODY = "*"
 DISK_DELAY = "disk_delay_ms"
+DISK_FAILS = "disk_fails"
 MAXIMUM_DELAY_MS = 60_000.0
 MAXIMUM_DELAYED = 10_000
 """The number of frames that may be delayed at the same time; further ones are lost."""
@@ -57,6 +58,7 @@ class FaultTable:
         """`seed` makes the random losses and duplicates reproducible."""
         self.own = own
         self.active = False  # whether a link has a rule
+        self.disk_fails = False  # whether the next durable write fails
         self.disk_delay_ms = 0.0
         self._rules: dict[tuple[str, str], FaultRule] = {}
         self._random = random.Random(seed)
@@ -80,9 +82,19 @@ class FaultTable:
             raise InvalidFaultError(DISK_DELAY, f"must be between 0 and {MAX_DISK_DELAY_MS}")
         self.disk_delay_ms = delay_ms
 
+    def fail_disk(self, wanted: object) -> None:
+        """Let the next durable write fail. Only an order replica accepts this, because its data can
+        always be rebuilt from the catalog. Raises ValueError, naming the field."""
+        if wanted is not True:
+            raise InvalidFaultError(DISK_FAILS, "expected true")
+        if not self.own.startswith("order-"):
+            raise InvalidFaultError(DISK_FAILS, "only an order replica can simulate this")
+        self.disk_fails = True
+
     def clear(self) -> None:
-        """Remove all rules and the disk delay; delayed frames still arrive."""
+        """Remove all rules and disk faults; delayed frames still arrive."""
         with self._lock:
+            self.disk_fails = False
             self.disk_delay_ms = 0.0
             self._rules = {}
             self.active = False
@@ -90,11 +102,15 @@ class FaultTable:
     def set_from_json(self, document: object) -> None:
         """Add an operator's rule `{"to": "catalog-1", "loss": 0.1, "delay_ms": 50, "duplicate":
         0.05, "cut": true}`; all but `to` may be left out. `{"disk_delay_ms": 400}` sets the disk
-        delay instead. Raises ValueError, naming the field."""
+        delay instead, and `{"disk_fails": true}` a disk failure. Raises ValueError, naming the
+        field."""
         if not isinstance(document, dict):
             raise InvalidFaultError("to", "expected a JSON object")
         if set(document) == {DISK_DELAY}:
             self.slow_disk(_number(document, DISK_DELAY))
+            return
+        if set(document) == {DISK_FAILS}:
+            self.fail_disk(document[DISK_FAILS])
             return
         unknown = set(document) - {"to", "loss", "delay_ms", "duplicate", "cut"}
         if unknown:
@@ -112,10 +128,10 @@ class FaultTable:
         self.set(to, FaultRule(cut=cut, **shares))
 
     def describe(self) -> list[dict[str, object]]:
-        """The active rules and the disk delay, for the operator."""
-        delay_ms = self.disk_delay_ms
-        disk: list[dict[str, object]] = [{"from": self.own, DISK_DELAY: delay_ms}]
-        return self.describe_links() + (disk if delay_ms else [])
+        """The active rules and disk faults, for the operator."""
+        disk = {DISK_DELAY: self.disk_delay_ms, DISK_FAILS: self.disk_fails}
+        active = [{"from": self.own, name: value} for name, value in disk.items() if value]
+        return self.describe_links() + active
 
     def describe_links(self) -> list[dict[str, object]]:
         """Return the active link fault rules as JSON objects."""

@@ -560,7 +560,7 @@ def _assemble[Machine: StateMachine](
 
     driver = Driver(
         driven,
-        DelayedJournal(opened.journal, faults, SYSTEM),
+        DelayedJournal(opened.journal, faults, SYSTEM, folder.folder / JOURNAL),
         SYSTEM,
         metrics,
         activity.write,

@@ -49,7 +49,7 @@ from emporium.core.replication.effects import Durable, Persist
 from emporium.core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL, Halt
 from emporium.core.replication.snapshots.rows import RowTable
 from emporium.core.replication.wire import Unsupported
-from emporium.core.storage.failing_journal import SIMULATED
+from emporium.core.storage.failing_journal import REQUESTED, SIMULATED
 from emporium.core.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, Journal, Storage
 from emporium.core.storage.journal_failures import POISONED, is_full
 from emporium.core.storage.poisoned import reason_in
@@ -315,7 +315,7 @@ class DataFolder:
             self._repair(self.folder)
         reason = self._poisoned()
         # A simulated disk failure only rolls back one transaction, so the journal is intact.
-        if self._sole_voter and SIMULATED in reason:
+        if self._sole_voter and (SIMULATED in reason or REQUESTED in reason):
             (self.folder / POISONED).unlink()
             reason = ""
         if not reason:

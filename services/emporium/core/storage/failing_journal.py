@@ -15,8 +15,17 @@ from typing import Any, Final, cast
 from emporium.core.storage.journal import Journal, connect
 
 SIMULATED: Final = "simulated by EMPORIUM_FAIL_STORE"
+REQUESTED: Final = "simulated by /v1/faults"
 FAILED_ONCE: Final = "failed-once"
 """Created in the data directory at the simulated failure. Delete it to allow another failure."""
+
+
+def failed_fsync(cause: str) -> sqlite3.Error:
+    """The error that SQLite raises after a failed fsync. `cause` is SIMULATED or REQUESTED."""
+    error = sqlite3.OperationalError(f"disk I/O error, {cause}")
+    error.sqlite_errorcode = sqlite3.SQLITE_IOERR_FSYNC
+    error.sqlite_errorname = "SQLITE_IOERR_FSYNC"
+    return error
 
 
 class _FailingConnection(sqlite3.Connection):
@@ -36,10 +45,7 @@ class _FailingConnection(sqlite3.Connection):
         """Run one statement, or fail as SQLite does after a failed fsync."""
         if self._due and sql == "COMMIT" and not self.mark.exists():
             self.mark.touch()
-            error = sqlite3.OperationalError(f"disk I/O error, {SIMULATED}")
-            error.sqlite_errorcode = sqlite3.SQLITE_IOERR_FSYNC
-            error.sqlite_errorname = "SQLITE_IOERR_FSYNC"
-            raise error
+            raise failed_fsync(SIMULATED)
         return super().execute(sql, *parameters)
 
 

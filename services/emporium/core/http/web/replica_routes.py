@@ -5,7 +5,7 @@
 | `GET /v1/status` | public | the replica's status |
 | `GET /v1/digest` | operator | count and digest of its state, to compare replicas |
 | `GET /v1/faults` | operator | the injected faults of its streams and disk |
-| `POST /v1/faults` | operator | add one rule, `{"cut": [name, ...]}` or `{"disk_delay_ms": ms}` |
+| `POST /v1/faults` | operator | add one rule, `{"cut": [name, ...]}` or a disk fault |
 | `DELETE /v1/faults` | operator | remove all faults |
 | `PUT /v1/voters/{id}` | operator | add a voter to the group, at its leader (PROTOCOL 1.5) |
 | `DELETE /v1/voters/{id}` | operator | remove a voter |
@@ -32,7 +32,8 @@ _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
 _NAME_RULE: Final = "must be a process name such as catalog-1, or *"
 _VOTER: Final = re.compile("[0-4]")
 _VOTER_RULE: Final = "must be a replica id from 0 to 4"
-_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", "disk_delay_ms")
+_DISK_FIELDS: Final = ("disk_delay_ms", "disk_fails")
+_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", *_DISK_FIELDS)
 
 
 class Faults(Protocol):
@@ -206,11 +207,9 @@ def _faults(replica: Replica) -> Response:
 
 def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
     """Validate a fault request, and return its rules. A `cut` list becomes one rule per process."""
-    if "disk_delay_ms" in document:
+    if field := next((name for name in _DISK_FIELDS if name in document), ""):
         if len(document) > 1:
-            raise errors.BadRequest(
-                "disk_delay_ms", "`disk_delay_ms` cannot be combined with other fields"
-            )
+            raise errors.BadRequest(field, f"`{field}` cannot be combined with other fields")
         return [document]
     cut = document.get("cut")
     if isinstance(cut, list):

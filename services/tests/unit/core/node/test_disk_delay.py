@@ -1,5 +1,7 @@
 """The injected delay of journal writes."""
 
+from pathlib import Path
+
 from emporium.core.net.faults import FaultTable
 from emporium.core.node.disk_delay import DelayedJournal
 from emporium.core.ops.clock import ManualClock
@@ -16,7 +18,7 @@ class Written(list[Persist]):
 def test_only_durable_writes_are_delayed_while_the_fault_lasts() -> None:
     """Every transaction reaches the journal."""
     written, faults, clock = Written(), FaultTable("catalog-0"), ManualClock()
-    journal = DelayedJournal(written, faults, clock)
+    journal = DelayedJournal(written, faults, clock, Path())
     durable, fetched = Persist(compact_to=1), Persist(keys=[(1, 1)])
 
     def took_ms(persist: Persist) -> float:
