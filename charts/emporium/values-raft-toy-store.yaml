@@ -1,4 +1,5 @@
-# The design raft-toy-store: a Raft order service, and an LRU cache for half of the toys.
+# The design raft-toy-store: the highest ID leads, a majority commits each order, and an LRU cache
+# holds half of the toys.
 # See docs/teaching/presets.md.
 
 edition: toys
@@ -12,7 +13,8 @@ catalog:
   replicas: 1
 order:
   replicas: 3
-  mode: raft
+  mode: leader
+  acknowledge: recorded
 acknowledge:
   # The design has one catalog replica, so sales pause while it is down.
   fewerThanThreeReplicas: true

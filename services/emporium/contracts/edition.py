@@ -42,6 +42,7 @@ class StoreDefaults:
     cache_mode: str = ""  # empty means `server` if there is a cache process, otherwise `off`
     cache_items: int = 0  # cache entries per lease holder; 0 means the setting's default
     dialect: str = COURSE
+    order_acknowledge: str = ""  # empty means the setting's default
 
 
 class Edition(Protocol):

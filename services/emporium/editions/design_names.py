@@ -1,7 +1,8 @@
 """The names of the course designs (docs/teaching/presets.md).
 
 A name and its number select the same preset, with two exceptions: `bookstore` has the stock that
-its design's tests assume, and `raft-toy-store` has its design's Raft order service.
+its design's tests assume, and `raft-toy-store` confirms an order only once a majority of the order
+replicas has it, as its design's Raft order service does.
 """
 
 from typing import Final

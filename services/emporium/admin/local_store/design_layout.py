@@ -45,7 +45,11 @@ class DesignLayout:
     def settings(self) -> tuple[tuple[str, str], ...]:
         """The other settings, named without the EMPORIUM_ prefix."""
         defaults = self.edition.defaults
-        settings = {"DIALECT": defaults.dialect, "CACHE_ITEMS": defaults.cache_items}
+        settings = {
+            "DIALECT": defaults.dialect,
+            "CACHE_ITEMS": defaults.cache_items,
+            "ORDER_ACKNOWLEDGE": defaults.order_acknowledge,
+        }
         return tuple((name, str(value)) for name, value in settings.items() if value)
 
 

@@ -23,7 +23,8 @@ class Toys(Market):
     defaults_of = {  # noqa: RUF012 (never changed)
         "": StoreDefaults(cache_mode="frontend", cache_items=5),
         "003": StoreDefaults("leader", "frontend", 5, "003"),
-        "raft-toy-store": StoreDefaults("raft", "frontend", 5, "003"),
+        # Its Raft variant keeps the election of the highest ID, and commits on a majority.
+        "raft-toy-store": StoreDefaults("leader", "frontend", 5, "003", "recorded"),
         "004": StoreDefaults("leader", "frontend", 1024, "004"),
     }
 

@@ -92,9 +92,9 @@ def test_like_gives_what_no_option_and_no_variable_says(
 
 
 @pytest.mark.usefixtures("free_ports")
-@pytest.mark.parametrize(("design", "mode"), [("raft-toy-store", "raft"), ("003", "leader")])
+@pytest.mark.parametrize(("design", "mode"), [("bookstore", "primary-backup"), ("003", "leader")])
 def test_like_gives_the_order_mode_of_the_design(design, mode, tmp_path, monkeypatch):
-    """The name and the number of this design differ in it."""
+    """The designs differ in it."""
     monkeypatch.setattr(os, "execve", lambda *given: sys.exit(given[2]["EMPORIUM_ORDER_MODE"]))
     with pytest.raises(SystemExit, match=mode):
         cli.main(["order", "--like", design, f"--data={tmp_path}"])

@@ -29,11 +29,11 @@ def _all_ports_are_free(monkeypatch):
         ("bookstore", "001 --stock 3"),
         ("stock-bazaar", "002"),
         ("toy-store", "004"),
-        ("raft-toy-store", "003 --mode order=raft"),
+        ("raft-toy-store", "003 --acknowledge recorded"),
     ],
 )
 def test_a_name_starts_the_store_of_its_number(name, numbered, tmp_path):
-    """Only the bookstore's stock and the Raft toy store's mode differ from the numbered preset."""
+    """Only the stock of the bookstore and the majority rule of the Raft toy store differ."""
     named = requested(tmp_path, "--like", name)
     assert named == replace(requested(tmp_path, "--like", *numbered.split()), design=name)
 
@@ -64,7 +64,7 @@ def test_a_named_design_stays_with_its_data(name, tmp_path):
 
 @pytest.mark.parametrize(("number", "name"), [("001", "bookstore"), ("003", "raft-toy-store")])
 def test_a_name_rejects_the_different_store_of_its_number(number, name, tmp_path):
-    """The data has another stock or mode than the name stands for."""
+    """The data has another stock or majority rule than the name stands for."""
     created(tmp_path, number)
     with pytest.raises(LocalError, match=f"{number}.*{name}"):
         requested(tmp_path, "--like", name)
