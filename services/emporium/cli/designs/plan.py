@@ -29,12 +29,12 @@ def _sweep(iterations: int = 200, store_delay_ms: int = 0) -> Step:
 
 _RESPONSE_TIMES: Final = Step("Response times", steps.response_times)
 _ON_EC2: Final = "Latencies on EC2: here, the clients and all services share one machine."
-_UNIT_TESTS: Final = "Tests of single services and of invalid input: make test runs these."
+_MARKET: Final = ("trade", "invalid-input", "invalidation", "catch-up", "highest-id")
 
 DESIGNS: Final = (
     Design(
         "bookstore",
-        [_tests("1-4"), _RESPONSE_TIMES],
+        [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES],
         [
             "Test 5, which repeats tests 1 to 4 on several machines.",
             _ON_EC2,
@@ -46,24 +46,22 @@ DESIGNS: Final = (
         [_tests("1-8"), _RESPONSE_TIMES],
         ["Test 9, which repeats tests 1 to 8 on several machines.", _ON_EC2],
     ),
-    Design(
-        "stock-bazaar", [_tests("order-primary", "lost-disk"), _sweep()], [_ON_EC2, _UNIT_TESTS]
-    ),
+    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [_ON_EC2]),
     Design(
         "toy-store",
-        [
-            _tests("order-primary", "lost-disk"),
-            _sweep(),
-            Step("Database failure", steps.database_failure),
-        ],
-        ["Services on several machines.", _UNIT_TESTS],
+        [_tests(*_MARKET, "restock", "database-failure"), _sweep()],
+        ["Services on several machines."],
     ),
     Design(
         "raft-toy-store",
         [
-            _tests("order-primary", "lost-disk", "partial-partition"),
+            _tests(*_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"),
             _sweep(iterations=10, store_delay_ms=200),
         ],
-        ["Order replicas on three machines.", _ON_EC2, _UNIT_TESTS],
+        [
+            "Order replicas on three machines.",
+            _ON_EC2,
+            "The creation of a missing toys_db.csv or orders.csv: the replicas keep journals.",
+        ],
     ),
 )

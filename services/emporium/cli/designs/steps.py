@@ -18,8 +18,8 @@ from emporium.lab.bench.course.parameter_sweep import NONE, ParameterSweep, Para
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.report import evaluation, evaluation_plots, writer
 from emporium.lab.report import parameter_sweep as sweep_report
-from emporium.lab.report.customers import LOOKUP, CustomerReport, summary
-from emporium.lab.report.document import Block, Paragraph
+from emporium.lab.report.customers import LOOKUP, CustomerReport
+from emporium.lab.report.document import Block
 from emporium.lab.report.sweep_results import measurements
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.modes import settings_of
@@ -28,7 +28,6 @@ CLIENTS: Final = (1, 3, 5, 9)
 CUSTOMERS: Final = 5
 IMAGES: Final = "images"
 EVALUATION, SWEEP = "evaluation.json", "sweep.json"
-FAILING_REPLICA, FAILING_ORDER = "order-2", 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,24 +125,6 @@ def caching_and_failures(
     sweep_report.draw(result, output / design / IMAGES)
     blocks = [*measurements(result, f"{design}/{IMAGES}"), *sweep_report.conclusions(result)]
     return Outcome(sweep_checks(result), blocks)
-
-
-def database_failure(design: str, _output: Path, console: Console) -> Outcome:
-    """Let the order leader's database fail while clients buy."""
-    usual = _sweep(design, iterations=20)
-    asked = replace(
-        usual,
-        probabilities=(1.0,),
-        caches=usual.caches[:1],
-        kill=NONE,
-        fail_store=f"{FAILING_REPLICA}@order={FAILING_ORDER}",
-    )
-    result = parameter_sweep.measure(asked, console.line)
-    method = f"""The database of the leader, {FAILING_REPLICA}, fails when it writes order
-        {FAILING_ORDER}, and the replica exits. The clients keep buying, without retries.
-        The replica is then restarted."""
-    table, *_ = summary(result.points[0].report)
-    return Outcome(sweep_checks(result), [Paragraph(method), table])
 
 
 def _sweep(design: str, iterations: int) -> ParameterSweep:

@@ -9,7 +9,8 @@ from emporium.admin.inspect.findings import Finding
 from emporium.cli.designs.steps import Outcome
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
-from emporium.lab.report.document import Block, DataTable, Text
+from emporium.lab.report import transcripts
+from emporium.lab.report.document import Block, Bullets, Checklist, Paragraph, Section, Span
 from emporium.lab.report.results import PASSED
 
 
@@ -27,13 +28,24 @@ def outcome(results: Path) -> Outcome:
     report = json.loads(results.read_text("utf-8"))
     checks = [_check(result) for result in report["results"]]
     checks += [Finding(name, passed=False, detail=why) for name, why in report["left_out"].items()]
-    downtimes: list[list[Text]] = [
-        [result["name"], f"{downtime_s * 1000:,.0f} ms"]
-        for result in report["results"]
-        if (downtime_s := result["figures"].get("longest_gap_s"))
+    return Outcome(checks, [_section(result) for result in report["results"]])
+
+
+def _section(result: Mapping[str, Any]) -> Section:
+    """A test's transcript and checks. The passed checks are collapsed."""
+    findings = [Finding(**each) for each in (*result["checks"], *result["evidence"])]
+    passed = [
+        f"{each.name} ({each.detail})".removesuffix(" ()") for each in findings if each.passed
     ]
-    blocks: list[Block] = [DataTable(["Scenario", "write downtime"], downtimes)]
-    return Outcome(checks, blocks)
+    blocks: list[Block] = [
+        Paragraph(Span(result["summary"], color="soft")),
+        *transcripts.blocks(result["transcript"]),
+        Checklist([each for each in findings if not each.passed]),
+        Bullets([f"Skipped: {name}: {why}" for name, why in result["skipped"].items()]),
+        Bullets([f"✓ {each}" for each in passed], f"{len(passed)} checks passed"),
+    ]
+    verdict = Span(result["verdict"], color="passed" if result["verdict"] == PASSED else "failed")
+    return Section((f"Test {result['number']}, {result['name']}: ", verdict), blocks)
 
 
 def _check(result: Mapping[str, Any]) -> Finding:

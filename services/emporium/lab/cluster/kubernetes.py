@@ -152,6 +152,10 @@ class KubernetesCluster(HttpCluster):
         """The cache mode that the store was installed with."""
         return str(self._settings.cache_mode)
 
+    def dialect(self) -> str:
+        """The dialect that the store was installed with."""
+        return self._settings.dialect
+
     def operator_token(self) -> str:
         """Read the operator token from its Secret, whose mount may be up to a minute out of
         date."""
@@ -307,15 +311,20 @@ class KubernetesCluster(HttpCluster):
     def logs(self, name: str) -> list[str]:
         """Return the activity log of member `name`, which is empty if the member is not running.
         Raises FaultInjectionError if the API server is unreachable."""
+        return [line for line in self._output(name) if not NOT_ACTIVITY.match(line)]
 
+    def events(self, name: str) -> list[str]:
+        """Like `logs`, for the structured log."""
+        return [line for line in self._output(name) if NOT_ACTIVITY.match(line)]
+
+    def _output(self, name: str) -> list[str]:
         def log() -> str:
             try:
                 return self._api.log(f"{self._store}-{name}")
             except RefusedError:
                 return ""
 
-        text = self._retry(log, f"cannot read the log of {name}")
-        return [line for line in text.splitlines() if not NOT_ACTIVITY.match(line)]
+        return self._retry(log, f"cannot read the log of {name}").splitlines()
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
         """Poll a condition until it is true, less often than for a local store (see `POLL_S`).

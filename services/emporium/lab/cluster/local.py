@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from emporium.contracts.edition import COURSE
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.telemetry.activity_log import file_name
 from emporium.lab.cluster.port import (
@@ -149,6 +150,10 @@ class LocalCluster(HttpCluster):
         """The cache mode that the store was started with."""
         return self.launcher.plan.cache_mode
 
+    def dialect(self) -> str:
+        """The dialect that the store was started with."""
+        return dict(self.launcher.plan.settings).get("DIALECT", COURSE)
+
     def operator_token(self) -> str:
         """Read the operator token from the store's data directory."""
         return self.folder.token()
@@ -192,6 +197,10 @@ class LocalCluster(HttpCluster):
         paths = [self.folder.output / each for each in dict.fromkeys(names)]
         texts = [path.read_text("utf-8", "replace") for path in paths if path.exists()]
         return "".join(texts).splitlines()
+
+    def events(self, name: str) -> list[str]:
+        """Return the output of a process, which is its structured log."""
+        return self.folder.log(name).read_text("utf-8", "replace").splitlines()
 
 
 @contextmanager

@@ -85,6 +85,8 @@ class MemberStatus:
     mode: str = ""  # the election mode of its group
     feature_level: int = 0
     impaired: bool = False  # whether it has a slow disk, or a slow or partitioned link
+    answers_when_sold: bool = False  # an order replica confirms orders before its group has them
+    cache_capacity: int = 0  # the number of entries that fit into a frontend's own cache
 
     @property
     def healthy(self) -> bool:
@@ -107,6 +109,9 @@ class Cluster(Protocol):
 
     def cache_mode(self) -> str:
         """The cache mode: server, frontend or off (in lower case)."""
+
+    def dialect(self) -> str:
+        """The dialect of the edition's routes, such as `course` or `003`."""
 
     def operator_token(self) -> str:
         """The current bearer token of the operator routes; empty where none is needed."""
@@ -165,6 +170,10 @@ class Cluster(Protocol):
         """The lines of a process's activity log (the record of its operations) since the store's
         first start. Raises FaultInjectionError when it can't be read."""
 
+    def events(self, name: str) -> list[str]:
+        """The lines of a process's structured log, at least since its last start. Raises
+        FaultInjectionError when it can't be read."""
+
     def event_counts(self, name: str) -> dict[str, int]:
         """A process's event counters from its metrics, such as `stale_epoch_refused`. Empty if the
         process does not respond."""
@@ -219,6 +228,8 @@ def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatu
         mode=str(status.get("mode", "")),
         feature_level=int(status.get("feature_level", 0)),
         impaired=bool(status.get("impaired", False)),
+        answers_when_sold=bool(status.get("answers_when_sold", False)),
+        cache_capacity=int(status.get("cache_capacity", 0)),
     )
 
 
@@ -230,7 +241,7 @@ def modes_of(cluster: Cluster) -> str:
 
 class HttpCluster:
     """The part of `Cluster` that goes over HTTP. An adapter adds `members()`, the methods that
-    kill, pause and start processes, `cache_mode()`, `operator_token()` and `logs()`."""
+    kill, pause and start processes, and those that read its settings and logs."""
 
     def members(self) -> Iterable[Member]:
         """Every process of the store, by role and id, running or not."""

@@ -8,6 +8,7 @@ from typing import Any
 
 from emporium.admin.inspect.findings import Finding
 from emporium.lab.report import scenarios, writer
+from emporium.lab.report.transcripts import Excerpt
 
 PASSED, FAILED, NOT_SHOWN = "passed", "failed", "not shown"
 BEGIN, END = "--- report ---", "--- end of report ---"
@@ -33,6 +34,7 @@ class ScenarioResult:
     seconds: float = 0.0
     history: str = ""  # the name of the history file, in the report's directory
     timeline: dict[str, Any] = field(default_factory=dict)  # see `RunTimeline.to_plain`
+    transcript: list[Excerpt] = field(default_factory=list)
 
     @property
     def verdict(self) -> str:

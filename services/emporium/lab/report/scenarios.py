@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from emporium.admin.inspect.findings import Finding
 from emporium.core.ops.terminal import plural
-from emporium.lab.report import timeline, writer
+from emporium.lab.report import timeline, transcripts, writer
 from emporium.lab.report.document import (
     Block,
     Bullets,
@@ -104,6 +104,7 @@ def _section(result: Mapping[str, Any], run: Mapping[str, Any] | None = None) ->
         blocks += [Paragraph(Span("Aborted:", color="failed")), Preformatted(result["error"])]
     if run:
         blocks += [timeline.drawing(run), timeline.event_list(run)]
+    blocks += transcripts.blocks(result["transcript"])
     blocks.append(Checklist([Finding(**each) for each in result["checks"]]))
     blocks.append(Bullets([f"skipped: {name} ({why})" for name, why in result["skipped"].items()]))
     if evidence := [Finding(**each) for each in result["evidence"]]:

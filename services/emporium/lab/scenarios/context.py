@@ -17,6 +17,7 @@ from emporium.lab.cluster.port import Cluster, DeadlinePassedError, MemberStatus
 from emporium.lab.faults.runner import Deadlines, FaultRunner, Outage
 from emporium.lab.report.results import ScenarioResult
 from emporium.lab.scenarios.run_timeline import RunTimeline
+from emporium.lab.scenarios.transcript import Transcript
 from emporium.lab.workload.customers import edition_of
 from emporium.lab.workload.recording import Load, LoadSettings
 from emporium.lab.workload.store import ClientLog, Store
@@ -68,6 +69,7 @@ class ScenarioContext(FaultRunner):
         super().__init__(self.timeline.cluster, deadlines)
         self.options = options
         self.result = result
+        self.transcript = Transcript(self.cluster, result, options.settle_s)
         self.output = output
         self.progress = progress
         self.recorder = Recorder()

@@ -1,4 +1,4 @@
-"""Scenarios 5-8, from the course designs: kill a catalog replica with SIGKILL, and restart it.
+"""Scenarios 5-8 and 50, from the bookstores: kill a catalog replica with SIGKILL, and restart it.
 
 Each replica records its operations in an activity log. The scenarios compare these logs with golden
 logs, which are files of the expected lines (see `golden.py`).
@@ -8,10 +8,11 @@ from emporium.client.catalog import stock_of
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import MemberStatus
-from emporium.lab.scenarios import golden
+from emporium.lab.scenarios import golden, log_marks
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
 from emporium.lab.scenarios.timed_faults import longest_gap_s
+from emporium.lab.scenarios.transcript import ELECTION, FRONTEND, SHOWN
 
 BOOK = "4"
 COPIES = 3
@@ -54,6 +55,19 @@ def _healthy_primary(context: ScenarioContext) -> MemberStatus:
     return context.settled_primary("catalog")
 
 
+def _kill(context: ScenarioContext, victim: MemberStatus) -> None:
+    context.transcript.watch()
+    context.cluster.kill(victim.name)
+    context.transcript.say(f"{victim.name} is killed.")
+    context.all_gone([victim])
+
+
+def _check_detected(context: ScenarioContext, victim: MemberStatus) -> None:
+    name = f"the frontend detects the crash of {victim.name}"
+    context.transcript.expect_event(name, FRONTEND, f"message=silent of={victim.name} ")
+    context.transcript.show_events("catalog", ELECTION)
+
+
 def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     """Kill one catalog replica. Check that purchases and lookups still work, and that the other
     replicas' activity logs match the golden logs of scenario `number`."""
@@ -61,11 +75,11 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
     marks = golden.without(golden.mark(context), victim.name)
     killed = now_ns()
-    context.cluster.kill(victim.name)
+    _kill(context, victim)
     context.memory[victim.name] = victim
-    context.all_gone([victim])
     _buy_copies(context, stock, number, marks)
     context.result.figures["longest_gap_s"] = longest_gap_s(context.recorder.operations(), killed)
+    _check_detected(context, victim)
 
 
 def _killed(context: ScenarioContext, *, leader: bool) -> MemberStatus | None:
@@ -87,6 +101,7 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
     marks = golden.mark(context, before.name)
     started = context.cluster.start(before.name)
+    context.transcript.say(f"{before.name} starts again.")
     (after,) = context.wait_healthy(before.name)
     context.new_process(before, after)
     context.wait_healthy()
@@ -94,6 +109,11 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     check_stock_everywhere(context, store, BOOK, stock)
     if started:
         golden.compare(context, number, marks, words={"STOCK": str(stock)})
+    else:
+        context.transcript.add("Log of the clients", context.log.lines()[marks.client :])
+        lines = log_marks.without(context.cluster.logs(before.name))
+        context.transcript.add(f"Activity log of {before.name} since its start", lines[:SHOWN])
+    context.transcript.show_restart(before.name)
     context.check("the replica is a voter and has caught up", after.voter and after.caught_up)
     context.check(
         "the replica kept its journal",
@@ -154,3 +174,24 @@ def backup_recovers(context: ScenarioContext) -> None:
         victim = context.backups("catalog")[0]
         _crash(context, victim, 7)
     _recover(context, victim, 8)
+
+
+def sole_catalog_restarts(context: ScenarioContext) -> None:
+    """Kill the only catalog replica; the crash is detected, and the replica recovers its stock."""
+    victim, first = context.primary("catalog"), len(context.log.lines())
+    with context.store() as store:
+        bought = store.buy_book(BOOK)
+        context.check("a purchase succeeds", isinstance(bought, Recorded), untouched=[BOOK])
+        before = stock_of(store.lookup_book(BOOK))
+        context.transcript.add("Log of the clients", context.log.lines()[first:])
+        _kill(context, victim)
+        _check_detected(context, victim)
+        first = len(context.log.lines())
+        context.transcript.say(f"{victim.name} starts again.")
+        context.new_process(victim, *context.start_again(victim.name))
+        after = stock_of(store.lookup_book(BOOK))
+        context.check("the stock is kept", after == before, f"{before} → {after}", untouched=[BOOK])
+        bought = store.buy_book(BOOK)
+        context.check("purchases resume", isinstance(bought, Recorded), untouched=[BOOK])
+    context.transcript.show_restart(victim.name)
+    context.transcript.add("Log of the clients", context.log.lines()[first:])

@@ -153,6 +153,13 @@ def _difference(
     return "\n".join(difflib.unified_diff(expected, found, "golden", "log", n=0, lineterm=""))
 
 
+def _add_to_transcript(context: ScenarioContext, marks: Marks) -> None:
+    context.transcript.add("Log of the clients", context.log.lines()[marks.client :])
+    for name, length in marks.lengths.items():
+        lines = log_marks.without(context.cluster.logs(name)[length:])
+        context.transcript.add(f"Activity log of {name}", lines)
+
+
 def compare(
     context: ScenarioContext,
     number: int,
@@ -190,6 +197,7 @@ def compare(
 
     with contextlib.suppress(DeadlinePassedError):  # the checks below show the difference
         context.cluster.wait_until(is_decided, context.options.settle_s, "the logs are complete")
+    _add_to_transcript(context, marks)
     if disturbed:
         context.result.skipped["golden logs"] = "other clients' requests are in the activity logs"
         return

@@ -34,7 +34,7 @@ from emporium.local.interrupts import stop_signals_interrupt
 
 NAMESPACE: Final = "STORE_NAMESPACE"
 STORE: Final = "STORE_NAME"
-KNOWN: Final = (*runner.SCENARIOS, runner.FLASH_SALE, *runner.KUBERNETES)
+KNOWN: Final = (*runner.SCENARIOS, runner.FLASH_SALE, *runner.KUBERNETES, *runner.DESIGN_TESTS)
 MOST_REPEATS, MOST_PURCHASES, MOST_GAP_S = 1000, 1_000_000, 600
 MALFORMED: Final = 2
 """Exit code for invalid arguments and settings."""

@@ -39,7 +39,8 @@ from emporium.lab.scenarios import (
     purchase_scenarios,
 )
 from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
-from emporium.lab.scenarios.needs import Needs, StoreProfile
+from emporium.lab.scenarios.market import tests as market_tests
+from emporium.lab.scenarios.needs import Feature, Needs, StoreProfile
 from emporium.lab.scenarios.post_run_checks import (
     CHECKED,
     KINDS_FIGURE,
@@ -159,6 +160,17 @@ FLASH_SALE = Scenario(
     needs=Needs((KILL,), GROUPS),
 )
 
+DESIGN_TESTS = (
+    _course(
+        50,
+        "catalog-restart",
+        crash_scenarios.sole_catalog_restarts,
+        Needs((KILL,), volumes=True, features=(Feature.ONE_CATALOG,)),
+    ),
+    *(Scenario(number, name, act, needs=needs) for number, name, act, needs in market_tests.ALL),
+)
+"""With scenarios 1 to 8, the designs' own tests. They run locally and on Kubernetes."""
+
 ONE_MACHINE = (
     *SCENARIOS,
     _loaded(
@@ -173,6 +185,7 @@ ONE_MACHINE = (
         41, "partial-partition", lasting_fault_scenarios.partial_partition, Needs((CUT,), _ORDER)
     ),
     _loaded(42, "slow-disk", lasting_fault_scenarios.slow_disk, Needs((SLOW_DISK,), _CATALOG)),
+    *DESIGN_TESTS,
 )
 """The scenarios for a local store. Some do not run on Kubernetes, where all frontends share one
 name and address. The numbers 21 to 40 are reserved for `KUBERNETES`."""

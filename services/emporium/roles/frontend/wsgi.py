@@ -286,7 +286,7 @@ def _status(
             found[f"{role}_leader"] = -1 if leader is None else leader.replica
             found[f"{role}_epoch"] = 0 if leader is None else leader.epoch
         if cache_client is not None:
-            found.update(cache_client.status())
+            found.update(cache_client.status(), cache_capacity=settings.cache_items)
         return found
 
     return status

@@ -12,7 +12,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium.cli.designs import steps
+from emporium.cli.designs import steps, tests_step
 from emporium.cli.designs.__main__ import run
 from emporium.cli.designs.plan import Design
 from emporium.cli.designs.steps import Step
@@ -29,18 +29,15 @@ def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch)
     monkeypatch.setattr(steps, "CLIENTS", (2,))
     monkeypatch.setattr(cost_by_tier, "PORTIONS", 1)
     bookstore = [
-        Step("Tests", partial(steps.scenarios, names=["race"])),
+        Step("Tests", partial(tests_step.run, names=["race"])),
         Step("Response times", partial(steps.response_times, requests=8)),
     ]
-    toy_store = [
-        Step("Sweep", partial(steps.caching_and_failures, iterations=4)),
-        Step("Database failure", steps.database_failure),
-    ]
+    toy_store = [Step("Sweep", partial(steps.caching_and_failures, iterations=4))]
     designs = [Design("bookstore", bookstore, []), Design("toy-store", toy_store, [])]
     stream = io.StringIO()
     assert run(designs, tmp_path, Console(stream)) == 0, stream.getvalue()
     files = re.findall('(?:src|href)="([^#]+?)"', (tmp_path / "report.html").read_text("utf-8"))
-    assert sorted(Path(each).suffix for each in files) == [".html", *[".svg"] * 4]
+    assert sorted(Path(each).suffix for each in files) == [".svg"] * 4
     assert all((tmp_path / each).is_file() for each in files)
 
 

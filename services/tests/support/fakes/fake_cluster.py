@@ -164,6 +164,12 @@ class FakeCluster:
         with self.store.lock:
             return list(self.store.processes[name].log)
 
+    def events(self, _name: str) -> list[str]:
+        return []
+
+    def dialect(self) -> str:
+        return "course"
+
     def event_counts(self, name: str) -> dict[str, int]:
         return {
             "leader_observed": 1,

@@ -304,7 +304,7 @@ def test_a_store_without_digests_is_not_checked(
 def test_names_numbers_and_ranges_choose_scenarios() -> None:
     """Scenarios are chosen by number, range or name, and an unknown one is an error."""
     assert [s.number for s in runner.choose(["05", "9-11", "race"])] == [4, 5, 9, 10, 11]
-    assert len(runner.choose([])) == len(runner.catalogue()) == 21
+    assert len(runner.choose([])) == len(runner.catalogue()) == len(runner.ONE_MACHINE)
     with pytest.raises(ValueError, match="'zebra'"):
         runner.choose(["zebra"])
 
