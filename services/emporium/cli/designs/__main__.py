@@ -13,6 +13,7 @@ from pathlib import Path
 from emporium.admin.inspect.findings import Finding
 from emporium.cli.designs.plan import DESIGNS, Design
 from emporium.cli.designs.report import HTML, MARKDOWN, DesignsReport
+from emporium.cli.designs.sites import Site, SiteError, ThisMachine
 from emporium.cli.designs.steps import Outcome, Step, clear
 from emporium.cli.shared.console import Console
 from emporium.editions.design_names import PRESETS, number_of
@@ -23,10 +24,10 @@ from emporium.local.errors import LocalError
 from emporium.local.interrupts import shielded, stop_signals_interrupt
 
 
-def run(designs: Sequence[Design], output: Path, console: Console) -> int:
+def run(designs: Sequence[Design], output: Path, console: Console, site: Site) -> int:
     """Run the designs' steps. The report is written before the first step and after each step, so
     it never shows an earlier run. Returns the exit code. Raises OSError."""
-    report = DesignsReport(designs)
+    report = DesignsReport(designs, site)
     interrupted = False
     try:
         with stop_signals_interrupt():
@@ -34,7 +35,7 @@ def run(designs: Sequence[Design], output: Path, console: Console) -> int:
                 report.write(output)
             for design in designs:
                 clear(design.name, output)
-            _run_steps(report, output, console)
+            _run_steps(report, output, console, site)
     except KeyboardInterrupt:
         interrupted = True
     console.title("Interrupted" if interrupted else "Summary")
@@ -43,12 +44,17 @@ def run(designs: Sequence[Design], output: Path, console: Console) -> int:
     return 130 if interrupted else int(not report.passed)
 
 
-def _run_steps(report: DesignsReport, output: Path, console: Console) -> None:
+def _run_steps(report: DesignsReport, output: Path, console: Console, site: Site) -> None:
     for number, (design, step) in enumerate(report.steps, 1):
         position = f"Step {number} of {len(report.steps)}"
         console.title(f"{position}: {design.name}, {step.title.lower()}")
         began = time.monotonic()
-        outcome = _attempt(step, design, output, console)
+        stops = False
+        try:
+            outcome = _attempt(step, design, output, console, site)
+        except SiteError as error:
+            stops = True
+            outcome = Outcome([Finding("the step could run", passed=False, detail=str(error))])
         with shielded():
             report.add(design, step, outcome)
             report.write(output)
@@ -57,21 +63,26 @@ def _run_steps(report: DesignsReport, output: Path, console: Console) -> None:
                 console.line(f"FAILED: {check.name}: {check.detail}", "red")
         word, style = ("passed", "green") if outcome.passed else ("FAILED", "red")
         console.line(f"{position} {word} after {time.monotonic() - began:.0f} s", style)
+        if stops:
+            return
 
 
-def _attempt(step: Step, design: Design, output: Path, console: Console) -> Outcome:
+def _attempt(step: Step, design: Design, output: Path, console: Console, site: Site) -> Outcome:
     try:
-        return step.run(design.name, output, console)
-    except Exception:  # noqa: BLE001 (the other steps run after any error)
+        return step.run(design.name, output, console, site)
+    except SiteError:
+        raise
+    except Exception:  # noqa: BLE001 (the other steps run after any other error)
         trace = traceback.format_exc(limit=-TRACE_FRAMES).strip()
         return Outcome([Finding("the step ran to its end", passed=False, detail=trace)])
 
 
-def main(argv: Sequence[str] | None = None) -> int:
-    """Parse the command line, and run the chosen designs. Returns the exit code."""
-    by_number = {number_of(design.name): design for design in DESIGNS}
+def build_parser() -> argparse.ArgumentParser:
+    """The options that do not depend on the site."""
     parser = argparse.ArgumentParser(
-        prog="make designs", description="Repeat the designs' tests and experiments."
+        prog="make designs",
+        description="Repeat the designs' tests and experiments.",
+        allow_abbrev=False,
     )
     parser.add_argument("--like", nargs="+", choices=PRESETS, help="designs to run (default: all)")
     parser.add_argument(
@@ -81,15 +92,24 @@ def main(argv: Sequence[str] | None = None) -> int:
         metavar="DIR",
         help="directory for the report (default: %(default)s)",
     )
-    arguments = parser.parse_args(argv)
+    return parser
+
+
+def run_chosen(arguments: argparse.Namespace, site: Site) -> int:
+    """Run the designs that the options choose. Returns the exit code."""
+    by_number = {number_of(design.name): design for design in DESIGNS}
     numbers = dict.fromkeys(map(number_of, arguments.like or by_number))
-    chosen = [by_number[number] for number in numbers]
     try:
         require_matplotlib()
-        return run(chosen, arguments.output, Console())
+        return run([by_number[number] for number in numbers], arguments.output, Console(), site)
     except (LocalError, OSError) as error:
         Console(sys.stderr).line(f"make designs: {error}", "red")
         return 1
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Parse the command line, and run the designs on this machine. Returns the exit code."""
+    return run_chosen(build_parser().parse_args(argv), ThisMachine())
 
 
 if __name__ == "__main__":

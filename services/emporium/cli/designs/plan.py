@@ -6,16 +6,19 @@ from functools import partial
 from typing import Final
 
 from emporium.cli.designs import steps, tests_step
+from emporium.cli.designs.placement import OnMachines, Placement
 from emporium.cli.designs.steps import Step
 
 
 @dataclass(frozen=True, slots=True)
 class Design:
-    """A design's steps. `not_run` has the parts of its document that no step repeats."""
+    """A design's steps. `not_run` has the parts of its document that no step repeats, and
+    `on_machines` those that depend on where the steps run."""
 
     name: str
     steps: Sequence[Step]
     not_run: Sequence[str]
+    on_machines: Sequence[OnMachines] = ()
 
 
 def _tests(*names: str) -> Step:
@@ -28,40 +31,49 @@ def _sweep(iterations: int = 200, store_delay_ms: int = 0) -> Step:
 
 
 _RESPONSE_TIMES: Final = Step("Response times", steps.response_times)
-_ON_EC2: Final = "Latencies on EC2: here, the clients and all services share one machine."
+_THREE_NODES: Final = "make designs CONTEXT=NAME on a cluster with three nodes"
+_ON_EC2: Final = OnMachines(
+    "the latencies on EC2", Placement.is_on_ec2, "make designs CONTEXT=NAME after terraform apply"
+)
+_TEST_5: Final = OnMachines(
+    "test 5: tests 1 to 4 with each server on its own node", Placement.are_apart, _THREE_NODES
+)
+_TEST_9: Final = (
+    OnMachines(
+        "test 9: tests 1 to 8 with each service's replicas on different nodes",
+        Placement.groups_are_apart,
+        _THREE_NODES,
+    ),
+    OnMachines(
+        "test 9 with a node for every process",
+        Placement.are_apart,
+        "a cluster with eight nodes, such as that of terraform/sizes/separate.tfvars",
+    ),
+)
+_SEVERAL: Final = OnMachines(
+    "the services on several nodes", Placement.has_several_nodes, _THREE_NODES
+)
+_ORDERS_APART: Final = OnMachines(
+    "the order replicas on three nodes", partial(Placement.are_apart, role="order"), _THREE_NODES
+)
 _MARKET: Final = ("trade", "invalid-input", "invalidation", "catch-up", "highest-id")
 
 DESIGNS: Final = (
     Design(
-        "bookstore",
-        [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES],
-        [
-            "Test 5, which repeats tests 1 to 4 on several machines.",
-            _ON_EC2,
-            "Separate latencies for a purchase's stock query and update: they are one call here.",
-        ],
+        "bookstore", [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES], [], [_TEST_5, _ON_EC2]
     ),
+    Design("replicated-bookstore", [_tests("1-8"), _RESPONSE_TIMES], [], [*_TEST_9, _ON_EC2]),
+    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [], [_ON_EC2]),
     Design(
-        "replicated-bookstore",
-        [_tests("1-8"), _RESPONSE_TIMES],
-        ["Test 9, which repeats tests 1 to 8 on several machines.", _ON_EC2],
-    ),
-    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [_ON_EC2]),
-    Design(
-        "toy-store",
-        [_tests(*_MARKET, "restock", "database-failure"), _sweep()],
-        ["Services on several machines."],
+        "toy-store", [_tests(*_MARKET, "restock", "database-failure"), _sweep()], [], [_SEVERAL]
     ),
     Design(
         "raft-toy-store",
         [
             _tests(*_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"),
-            _sweep(iterations=10, store_delay_ms=200),
+            _sweep(iterations=20, store_delay_ms=200),
         ],
-        [
-            "Order replicas on three machines.",
-            _ON_EC2,
-            "The creation of a missing toys_db.csv or orders.csv: the replicas keep journals.",
-        ],
+        ["The creation of a missing toys_db.csv or orders.csv: the replicas keep journals."],
+        [_ORDERS_APART, _ON_EC2],
     ),
 )

@@ -6,10 +6,11 @@ from pathlib import Path
 from typing import Final
 
 from emporium.admin.local_store.design_layout import DesignLayout
+from emporium.cli.designs.placement import Placement
 from emporium.cli.designs.plan import Design
+from emporium.cli.designs.sites import Site
 from emporium.cli.designs.steps import Outcome, Step
 from emporium.core.ops.terminal import plural
-from emporium.lab.bench.systems_under_test import machine_line
 from emporium.lab.report import writer
 from emporium.lab.report.document import (
     Block,
@@ -23,7 +24,7 @@ from emporium.lab.report.document import (
     Text,
     verdict_line,
 )
-from emporium.lab.report.evaluation import MODE_NAMES
+from emporium.lab.report.evaluation_answers import MODE_NAMES
 
 MARKDOWN, HTML = "report.md", "report.html"
 TITLE: Final = "The designs' tests and experiments"
@@ -32,9 +33,10 @@ TITLE: Final = "The designs' tests and experiments"
 class DesignsReport:
     """The outcomes of one run. A step without an outcome has not finished, so it has not passed."""
 
-    def __init__(self, designs: Sequence[Design]) -> None:
+    def __init__(self, designs: Sequence[Design], site: Site) -> None:
         self.steps = [(design, step) for design in designs for step in design.steps]
         self._designs = designs
+        self._site = site
         self._outcomes: dict[tuple[str, str], Outcome] = {}
         self._started = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())
 
@@ -63,8 +65,7 @@ class DesignsReport:
 
     def write(self, output: Path) -> None:
         """Write the report as Markdown and HTML. Raises OSError."""
-        setup = f"""Started {self._started} on one machine ({machine_line()}), which the clients
-            share with all services. Each step runs on fresh stores. For the measurements, each item
+        setup = f"""Started {self._started}. {self._site.describe()} For the measurements, each item
             has enough stock to never sell out."""
         blocks = [*self.overview(), Paragraph(setup), *map(self._design_section, self._designs)]
         document = Document(TITLE, blocks)
@@ -83,8 +84,23 @@ class DesignsReport:
             outcome = self._outcomes.get((design.name, step.title), Outcome([]))
             title = (f"{step.title}: ", self._verdict(design, step))
             blocks.append(Section(title, [Checklist(outcome.checks), *outcome.blocks]))
-        blocks.append(Section("Not run", [Bullets(design.not_run)]))
+        blocks += _coverage(design, self._site.placement(design.name))
         return Section(design.name, blocks, design.name)
+
+
+def _coverage(design: Design, placement: Placement) -> list[Section]:
+    """The nodes and what they cover, and the parts of the design's document that were not run."""
+    covered, not_run = [], list(design.not_run)
+    for each in design.on_machines:
+        if each.is_covered(placement):
+            covered.append(f"This covers {each.part}.")
+        else:
+            not_run.append(f"{each.part[0].upper()}{each.part[1:]}. This needs {each.needs}.")
+    table = placement.table()
+    return [
+        *([Section("Nodes", [table, Bullets(covered)])] if table.rows else []),
+        *([Section("Not run", [Bullets(not_run)])] if not_run else []),
+    ]
 
 
 def _describe(layout: DesignLayout) -> str:

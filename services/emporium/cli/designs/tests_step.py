@@ -6,19 +6,17 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin.inspect.findings import Finding
+from emporium.cli.designs.sites import Site
 from emporium.cli.designs.steps import Outcome
-from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
 from emporium.lab.report import transcripts
 from emporium.lab.report.document import Block, Bullets, Checklist, Paragraph, Section, Span
 from emporium.lab.report.results import PASSED
 
 
-def run(design: str, output: Path, console: Console, names: Sequence[str]) -> Outcome:
+def run(design: str, output: Path, console: Console, site: Site, names: Sequence[str]) -> Outcome:
     """Run the named scenarios on a temporary store of the design."""
-    words = ["scenarios", "--like", design, *names, f"--output={output / design}"]
-    arguments = build_parser("scenarios").parse_args(words)
-    arguments.run(arguments, console)
+    site.test(design, names, output / design, console)
     return outcome(output / design / "scenarios" / "scenarios.json")
 
 

@@ -47,18 +47,20 @@ class CustomerReport:
     mismatches: list[str] = field(default_factory=list)
     seconds: float = 0.0
     began: float = 0.0  # the start of the run, by the monotonic clock
+    cpu_s: float = 0.0  # the CPU time of the customers themselves
 
     @classmethod
-    def merged(cls, reports: Sequence[CustomerReport], seconds: float) -> CustomerReport:
-        """Merge several reports."""
+    def merged(cls, reports: Sequence[CustomerReport]) -> CustomerReport:
+        """Merge the reports of consecutive runs."""
         requests = [request for report in reports for request in report.requests]
         return cls(
             sorted(requests, key=lambda request: request.began_s),
             sum(report.orders for report in reports),
             sum(report.verified for report in reports),
             [text for report in reports for text in report.mismatches],
-            seconds,
+            sum(report.seconds for report in reports),
             min(report.began for report in reports),
+            sum(report.cpu_s for report in reports),
         )
 
     @property
@@ -122,6 +124,7 @@ class CustomerReport:
             "noticed": self.noticed,
             "mismatches": self.mismatches,
             "seconds": self.seconds,
+            "client_cpu_s": self.cpu_s,
         }
 
 

@@ -7,16 +7,18 @@ from typing import Any
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench.course.cost_by_tier import (
     BUY,
-    FRONTEND,
+    CLIENT,
     LOOK_UP,
     OFF,
     OPERATIONS,
-    SERVER,
+    STEPS,
     Cell,
     Evaluation,
 )
+from emporium.lab.bench.course.repeats import Repeated
 from emporium.lab.bench.measuring import Spread
-from emporium.lab.report import writer
+from emporium.lab.report import comparisons, writer
+from emporium.lab.report.comparisons import Answers
 from emporium.lab.report.document import (
     Block,
     Bullets,
@@ -28,14 +30,22 @@ from emporium.lab.report.document import (
     Section,
     Span,
 )
+from emporium.lab.report.evaluation_answers import (
+    CACHE,
+    CATALOG,
+    FRONT,
+    MODE_NAMES,
+    ORDER,
+    on_invalidation,
+    on_response_times,
+    on_tiers,
+)
 
-_Row = tuple[str, Sequence[float | None]]
+_Row = tuple[str, Sequence[Repeated]]
 
 RESPONSE_PLOT, TIERS_PLOT, COPIES_PLOT = "response.svg", "tiers.svg", "copies.svg"
-CLIENT, FRONT, CACHE, ORDER, CATALOG = "client", "frontend", "cache", "order", "catalog"
 PATHS = {"search": (CATALOG, CACHE), LOOK_UP: (CATALOG, CACHE), BUY: (ORDER, CATALOG)}
 """The tiers behind the frontend, by operation."""
-MODE_NAMES = {OFF: "no cache", SERVER: "cache server", FRONTEND: "frontend cache"}
 TIER_NAMES = {
     CLIENT: "end to end",
     FRONT: "frontend",
@@ -43,6 +53,7 @@ TIER_NAMES = {
     ORDER: "order call",
     CATALOG: "catalog call",
 }
+STEP_NAMES = ("lookup before", "buy", "lookup after")
 LIMITATIONS = (
     (
         "The load generator shares its cores with the store, so results with many clients also"
@@ -55,11 +66,6 @@ LIMITATIONS = (
     ),
     "The run does not cover multiple machines, slow disks or more clients than the tables show.",
 )
-
-
-def times(value: float) -> str:
-    """Format a ratio with two decimal places."""
-    return f"{value:.2f}"
 
 
 def document(
@@ -93,29 +99,25 @@ def in_milliseconds(found: Evaluation, images: str = "") -> list[Section]:
     """Build the latency sections, for a report or the terminal. With `images`, the relative path of
     the plots, they include the plots."""
 
-    def section(title: str, plot: str, blocks: Sequence[Block]) -> Section:
+    def section(title: str, plot: str, blocks: Sequence[Block], answers: Answers) -> Section:
         method, *results = blocks
         shown = [Plot(title, f"{images}/{plot}")] if images else []
-        return Section(title, [method, *shown, *results])
+        return Section(title, [method, *shown, *results, *comparisons.sections(answers)])
 
-    sections = [
-        section("End-to-end latency", RESPONSE_PLOT, _response(found)),
-        section("Latency by tier", TIERS_PLOT, _tiers(found)),
+    return [
+        section("End-to-end latency", RESPONSE_PLOT, _response(found), on_response_times(found)),
+        section("Latency by tier", TIERS_PLOT, _tiers(found), on_tiers(found)),
+        section(
+            "Cost of cache invalidation", COPIES_PLOT, _invalidation(found), on_invalidation(found)
+        ),
     ]
-    if SERVER in found.modes:
-        sections.append(section("Cost of cache invalidation", COPIES_PLOT, _invalidation(found)))
-    return sections
-
-
-def _ms(latency_ms: float | None) -> str:
-    return "-" if latency_ms is None else f"{latency_ms:.3f}"
 
 
 def _table(found: Evaluation, title: str, rows: Sequence[_Row]) -> DataTable:
     """A table with a column for each number of clients."""
     return DataTable(
         [f"{title} (mean ms)", *(plural(count, "client") for count in found.clients)],
-        [[name, *map(_ms, values)] for name, values in rows],
+        [[name, *(each.text() for each in values)] for name, values in rows],
     )
 
 
@@ -124,39 +126,29 @@ def _cells(found: Evaluation, operation: str, mode: str) -> list[Cell]:
 
 
 def _response(found: Evaluation) -> list[Block]:
-    method = f"""Each latency is the mean of {found.requests} requests. The systems are measured in
-        alternation, so that background noise affects them equally. The bare endpoint is a Flask and
-        gunicorn server that does no work."""
+    method = f"""Each latency is the mean of {found.requests} requests, divided among
+        {plural(found.runs, "run")}. {comparisons.SPREAD}"""
     rows: list[_Row] = [
         (
             f"{operation}, {MODE_NAMES[mode]}",
-            [cell.client_ms for cell in _cells(found, operation, mode)],
+            [cell.latency() for cell in _cells(found, operation, mode)],
         )
         for operation, mode in product(OPERATIONS, found.modes)
     ]
-    rows.append(("bare endpoint", [found.bare_ms[count] for count in found.clients]))
-    effects = [_cache_effect(found, mode) for mode in found.modes if mode != OFF]
-    return [Paragraph(method), _table(found, "End to end", rows), *effects]
-
-
-def _cache_effect(found: Evaluation, mode: str) -> Paragraph:
-    def compared(operation: str, count: int) -> str:
-        cached, uncached = (found.cell(operation, each, count).client_ms for each in (mode, OFF))
-        return f"{cached:.2f} ms instead of {uncached:.2f} ms ({times(cached / uncached)} times)"
-
-    count = min(found.clients)
-    return Paragraph(f"""With the {MODE_NAMES[mode]} and {plural(count, "client")}, a lookup takes
-        {compared(LOOK_UP, count)}, and a purchase takes {compared(BUY, count)}, including
-        invalidation. Cached reads are linearizable too.""")
+    hits = (cell for cell in found.cells if cell.operation == LOOK_UP and cell.mode != OFF)
+    fastest = min(hits, key=lambda cell: cell.latency().mean)
+    cost = comparisons.client_cost(fastest.cpu_ms, fastest.latency().mean)
+    return [Paragraph(method), _table(found, "End to end", rows), cost]
 
 
 def _tiers(found: Evaluation) -> list[Block]:
     method = """These tables break down the same requests by their Server-Timing header. Each tier
-        includes the tiers that it calls. The catalog call is timed by the frontend for a search or
-        lookup, and by the order leader for a purchase. A purchase makes one catalog call, because a
-        single log entry decides stock, price and order number. The bookstore's /buy route uses the
-        order replicas in rotation. When a follower forwards the request, the extra hop counts as
-        order time and the response has no catalog time."""
+        includes the tiers that it calls. The plot shows each tier's own share, where HTTP is the
+        time between the client and the frontend's handler. The catalog call is timed by the
+        frontend for a search or lookup, and by the order leader for a purchase. A purchase makes
+        one catalog call, because a single log entry decides stock, price and order number. The
+        bookstore's /buy route uses the order replicas in rotation. When a follower forwards the
+        request, the extra hop counts as order time and the response has no catalog time."""
     return [Paragraph(method), *_tier_tables(found)]
 
 
@@ -171,60 +163,28 @@ def _tier_tables(found: Evaluation) -> Iterator[DataTable]:
         yield table
 
 
-def tier_rows(operation: str, cells: Sequence[Cell]) -> list[tuple[str, list[float | None]]]:
-    """A row of latencies in ms for each tier that occurs in `cells`, outermost tier first."""
-    rows: list[tuple[str, list[float | None]]] = [(CLIENT, [cell.client_ms for cell in cells])]
-    for tier in (FRONT, *PATHS[operation]):
-        values = [cell.tiers_ms.get(tier) for cell in cells]
-        if any(value is not None for value in values):
-            rows.append((tier, values))
-    return rows
-
-
-def shares(cell: Cell) -> dict[str, float]:
-    """The time spent in each tier in ms, excluding the tiers that it calls."""
-    front = cell.tiers_ms.get(FRONT, 0.0)
-    alone = {"HTTP": max(0.0, cell.client_ms - front)}
-    if cell.operation == BUY:
-        order, catalog = cell.tiers_ms.get(ORDER, 0.0), cell.tiers_ms.get(CATALOG, 0.0)
-        behind = {ORDER: max(0.0, order - catalog), CATALOG: catalog}
-    else:
-        behind = {tier: cell.tiers_ms.get(tier, 0.0) for tier in (CACHE, CATALOG)}
-    alone[FRONT] = max(0.0, front - sum(behind.values()))
-    return {**alone, **{tier: value for tier, value in behind.items() if value > 0}}
+def tier_rows(operation: str, cells: Sequence[Cell]) -> list[_Row]:
+    """A row of latencies for each tier that occurs in `cells`, outermost tier first."""
+    tiers = (CLIENT, FRONT, *PATHS[operation])
+    rows = ((tier, [cell.latency(tier) for cell in cells]) for tier in tiers)
+    return [(tier, latencies) for tier, latencies in rows if any(latencies)]
 
 
 def _invalidation(found: Evaluation) -> list[Block]:
-    uncached, server = found.lifetime(OFF), found.lifetime(SERVER)
-    return [
-        Paragraph("""One client looks up a cached book, buys it, and looks it up again. The purchase
-            invalidates the cache entry before it returns, so the second lookup misses and refills
-            the cache."""),
-        _invalidation_table(found),
-        Paragraph(f"""With the cache server, a purchase and its invalidation take
-            {_difference(server.buy_ms, uncached.buy_ms)} than a purchase without a cache. The
-            following miss takes {_difference(server.after_ms, server.before_ms)} than a hit, and
-            {_difference(server.after_ms, uncached.after_ms)} than a lookup without a cache.
-            Small differences may be noise."""),
-    ]
-
-
-def _difference(own_ms: float, other_ms: float) -> str:
-    return f"{abs(own_ms - other_ms):.2f} ms {'less' if own_ms < other_ms else 'more'}"
-
-
-def _invalidation_table(found: Evaluation) -> DataTable:
+    method = """One client looks up a cached book, buys it, and looks it up again. The purchase
+        invalidates the cache entry before it returns, so the second lookup misses and refills the
+        cache. Each run contributes the median of its cycles."""
     rows = [
         [
             MODE_NAMES[each.mode],
-            *map(_ms, (each.before_ms, each.buy_ms, each.after_ms)),
+            *(each.latency(step).text() for step in STEPS),
             f"{each.before_copies:.0%}",
             f"{each.after_copies:.0%}",
         ]
         for each in found.lifetimes
     ]
-    steps = ["lookup before", "buy", "lookup after"]
-    return DataTable(["Median ms", *steps, "hit rate before", "hit rate after"], rows)
+    head = ["Latency (ms)", *STEP_NAMES, "hit rate before", "hit rate after"]
+    return [Paragraph(method), DataTable(head, rows)]
 
 
 def _summary(bench: Mapping[str, Any]) -> list[DataTable]:

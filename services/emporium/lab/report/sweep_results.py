@@ -1,77 +1,106 @@
-"""The method, tables and plots in the report of a sweep."""
+"""The method, tables, plots and answers in the report of a sweep."""
 
 import statistics
 from collections.abc import Sequence
 from itertools import product
 
 from emporium.core.ops.terminal import plural
-from emporium.lab.bench.course.parameter_sweep import KILL_P, MeasuredPoint, ParameterSweepResult
-from emporium.lab.report.customers import KINDS, LOOKUP
-from emporium.lab.report.document import Block, DataTable, Paragraph, Plot
+from emporium.lab.bench.course.parameter_sweep import (
+    KILL_P,
+    KILL_PAUSE_S,
+    MeasuredPoint,
+    ParameterSweepResult,
+)
+from emporium.lab.bench.course.repeats import Repeated
+from emporium.lab.report.comparisons import SPREAD, client_cost, digits_for, ms, sections
+from emporium.lab.report.customers import LOOKUP
+from emporium.lab.report.document import Block, DataTable, Paragraph, Plot, Section
+from emporium.lab.report.sweep_answers import (
+    CACHING,
+    LOAD,
+    NOTICED,
+    SAME,
+    answers,
+    kind_names,
+    slowest_during,
+)
 
-PointsByCache = dict[str, list[MeasuredPoint]]
 
-
-def measurements(result: ParameterSweepResult, images: str) -> list[Block]:
-    """Build the blocks that show a sweep's measurements. `images` is the relative path of the
-    plots, or empty to omit them."""
+def experiments(result: ParameterSweepResult, images: str) -> list[Section]:
+    """Build a section for each experiment, with its answers at the end. `images` is the relative
+    path of the plots, or empty to omit them."""
+    answered = answers(result)
 
     def plot(text: str, name: str) -> list[Plot]:
         return [Plot(text, f"{images}/{result.asked.edition}-{name}.svg")] if images else []
 
-    by_cache: PointsByCache = {}
-    for point in result.points:
-        by_cache.setdefault(point.cache, []).append(point)
+    def below(*questions: str) -> list[Section]:
+        return sections({each: answered[each] for each in questions if each in answered})
+
     columns = [f"p = {p:.0%}" for p in dict.fromkeys(point.p for point in result.points)]
-    blocks: list[Block] = [
+    latency: list[Block] = [
         _method(result),
+        _client_cost(result),
         *plot("Latency by trade probability", "latency"),
-        DataTable(["Mean latency (ms)", *columns], _latency_rows(by_cache)),
-        DataTable(["Rates", *columns], _rate_rows(by_cache)),
-        _client_table(by_cache, result.asked.visits.clients),
+        DataTable(["Mean latency (ms)", *columns], _latency_rows(result)),
+        DataTable(["Rates", *columns], _rate_rows(result)),
+        _client_table(result),
+        *below(LOAD, CACHING),
     ]
-    if result.kills:
-        blocks += [
-            Paragraph(f"""Order replicas are then killed with SIGKILL and restarted while the
-                clients run with p = {KILL_P:.0%}."""),
-            *plot("Latency during replica failures", "kills"),
-            _kill_table(result),
-        ]
-    return blocks
+    if not result.kills:
+        return [Section("Latency by trade probability", [*latency, *below(SAME)])]
+    failures: list[Block] = [
+        Paragraph(f"""Order replicas of the store with cache {result.asked.caches[0]} are killed and
+            restarted, one at a time. The clients run with p = {KILL_P:.0%}, and pause for
+            {KILL_PAUSE_S * 1000:g} ms between lookups."""),
+        *plot("Latency during replica failures", "kills"),
+        _kill_table(result),
+        *below(NOTICED, SAME),
+    ]
+    return [Section("Latency by trade probability", latency), Section("Replica failures", failures)]
 
 
 def _method(result: ParameterSweepResult) -> Paragraph:
     asked = result.asked
-    text = f"""Each setting runs {plural(asked.visits.clients, "client")} with
-        {plural(asked.visits.iterations, "lookup")} per client. A trade follows a lookup with
-        probability p, and each client reads its orders back at the end to verify them. The clients
-        are threads of one process, and their own work is part of each latency."""
+    text = f"""At each point, {plural(asked.visits.clients, "client")} send
+        {plural(asked.visits.iterations, "lookup")} each, divided among {plural(asked.runs, "run")}.
+        A trade follows a lookup with probability p, and each client reads its orders back at the
+        end of a run to verify them."""
     if asked.cache_items and not asked.frontends:
-        items = plural(len(asked.items.splitlines()), "item")
-        text += f" The store has {items}, and the cache has room for {asked.cache_items}."
+        items = plural(len(asked.visits.items or asked.items.splitlines()), "item")
+        text += f" The clients choose from {items}, and the cache has room for {asked.cache_items}."
     if asked.store_delay_ms:
         text += f" The simulated storage latency is {asked.store_delay_ms} ms."
-    return Paragraph(text)
+    return Paragraph(f"{text} {SPREAD}")
 
 
-def _ms(latency_ms: float) -> str:
-    return f"{latency_ms:.1f}" if latency_ms else "-"
+def _client_cost(result: ParameterSweepResult) -> Paragraph:
+    """Uses the point with the most hits, where the client's share is largest."""
+    reports = (point.report for point in result.points)
+    report = max(reports, key=lambda each: each.cached_share(LOOKUP))
+    hits = [each.latency_ms for each in report.requests if each.cached and each.kind == LOOKUP]
+    cpu_ms = 1000 * report.cpu_s / len(report.requests)
+    return client_cost(cpu_ms, statistics.fmean(hits) if hits else None)
 
 
-def _latency_rows(by_cache: PointsByCache) -> list[list[str]]:
+def _cell(latency: Repeated) -> str:
+    return latency.text(digits=digits_for(latency))
+
+
+def _latency_rows(result: ParameterSweepResult) -> list[list[str]]:
     return [
-        [f"{kind}, cache {cache}", *(_ms(each.report.latencies()[kind].mean_ms) for each in points)]
-        for kind in KINDS
-        for cache, points in by_cache.items()
+        [f"{name}, cache {cache}", *(_cell(each.latency(kind)) for each in points)]
+        for kind, name in kind_names(result.asked.edition).items()
+        for cache, points in result.by_cache.items()
     ]
 
 
-def _rate_rows(by_cache: PointsByCache) -> list[list[str]]:
+def _rate_rows(result: ParameterSweepResult) -> list[list[str]]:
     rows = []
-    for cache, points in by_cache.items():
+    for cache, points in result.by_cache.items():
         reports = [point.report for point in points]
         rates = {
-            "requests/s": [f"{len(each.requests) / each.seconds:,.0f}" for each in reports],
+            "requests/s": [point.throughput.text(digits=0) for point in points],
             "success rate": [f"{each.success_rate:.1%}" for each in reports],
             "hit rate": [f"{each.cached_share(LOOKUP):.0%}" for each in reports],
         }
@@ -79,13 +108,14 @@ def _rate_rows(by_cache: PointsByCache) -> list[list[str]]:
     return rows
 
 
-def _client_table(by_cache: PointsByCache, clients: int) -> DataTable:
-    settings = list(product(KINDS, by_cache))
+def _client_table(result: ParameterSweepResult) -> DataTable:
+    names, by_cache = kind_names(result.asked.edition), result.by_cache
+    settings = list(product(names, by_cache))
     rows = [
         [str(client), *(_client_ms(by_cache[cache], client, kind) for kind, cache in settings)]
-        for client in range(clients)
+        for client in range(result.asked.visits.clients)
     ]
-    columns = [f"{kind}, cache {cache}" for kind, cache in settings]
+    columns = [f"{names[kind]}, cache {cache}" for kind, cache in settings]
     return DataTable(["Client (mean ms over all p)", *columns], rows)
 
 
@@ -93,19 +123,19 @@ def _client_ms(points: Sequence[MeasuredPoint], client: int, kind: str) -> str:
     latencies = [
         request.latency_ms
         for point in points
-        for request in point.report.requests
+        for run in point.runs
+        for request in run.requests
         if request.status and (request.customer, request.kind) == (client, kind)
     ]
-    return _ms(statistics.fmean(latencies) if latencies else 0.0)
+    return f"{statistics.fmean(latencies):.1f}" if latencies else "-"
 
 
 def _kill_table(result: ParameterSweepResult) -> DataTable:
-    rows = [
-        [
-            kill.name,
-            "leader" if kill.led else "follower",
-            f"{(kill.healthy_s - kill.killed_s) * 1000:,.0f} ms",
-        ]
-        for kill in result.kills
-    ]
-    return DataTable(["Killed replica", "role", "restarted and caught up after"], rows)
+    rows = []
+    for role, led in (("leader", True), ("follower", False)):
+        if kills := [kill for kill in result.kills if kill.led == led]:
+            absent_s = Repeated.of(kill.healthy_s - kill.killed_s for kill in kills)
+            slowest = ms(slowest_during(result, led=led))
+            rows.append([role, str(len(kills)), slowest, absent_s.text(" s", 1)])
+    head = ["Killed replica", "kills", "slowest request", "restarted and caught up after"]
+    return DataTable(head, rows)

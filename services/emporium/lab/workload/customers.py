@@ -4,6 +4,9 @@ Each customer looks up a random item, trades it with probability p (buying only 
 and remembers the order. At the end, it reads each order back and compares it. A purchase keeps its
 idempotency key across retries. Every attempt without a definite response is reported, even if a
 retry succeeds, because clients can notice these failures.
+
+A customer is a coroutine of `event_loop`. `run` gives each one a thread and the SDK, which supports
+HTTPS and proxies. Measurements use `fast_customers.run`, which costs far less CPU time.
 """
 
 import json
@@ -14,7 +17,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any
+from typing import Any, Protocol
 
 from emporium.client import responses
 from emporium.client._paths import path_to
@@ -25,6 +28,7 @@ from emporium.client.shops import read_answer, shop_of
 from emporium.core.ops.random_ids import new_request_id
 from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport, CustomerRequest
 from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
+from emporium.lab.workload.event_loop import Steps
 
 GOOD = (200, 201)
 DEFINITE = (*GOOD, 404, 409)
@@ -49,9 +53,43 @@ class CustomerSettings:
     pause_s: float = 0.0  # between two iterations
     tries: int = 5  # maximum attempts per request
     seed: int = 1
+    items: tuple[str, ...] = ()  # the items to choose from; if empty, all items of the store
 
 
-class _Visit:
+Attempt = tuple[HttpAnswer | None, str]
+"""A response, or None, and a description that begins with the status or the kind of failure."""
+
+
+class Transport(Protocol):
+    """Sends one customer's requests."""
+
+    def attempt(
+        self, method: str, path: str, request_id: str, body: dict[str, Any] | None
+    ) -> Steps[Attempt]:
+        """Send one request to the current frontend, and never repeat it."""
+
+    def next_frontend(self, answer: HttpAnswer | None, /) -> Steps[None]:
+        """Switch to the next frontend after a failed attempt."""
+
+
+class _SdkTransport:
+    """A `Transport` that blocks its thread, and so never yields."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def attempt(
+        self, method: str, path: str, request_id: str, body: dict[str, Any] | None
+    ) -> Steps[Attempt]:
+        yield from ()
+        return self._client.attempt(method, path, request_id, body)
+
+    def next_frontend(self, answer: HttpAnswer | None) -> Steps[None]:
+        yield from ()
+        self._client.next_frontend(answer)
+
+
+class Visit:
     """The state that all customers of a run share."""
 
     def __init__(
@@ -61,8 +99,7 @@ class _Visit:
         show: Callable[[str], None] | None,
     ) -> None:
         self.shop = shop_of(settings.edition or edition_of(frontends))
-        with Client(frontends, retry_s=START_S) as client:
-            self.items = [found.item for found in client.items()]
+        self.items = settings.items or _items_of(frontends)
         if not self.items:
             raise StoreError("the store has no items")
         if settings.sell_share and not self.shop.side:
@@ -87,9 +124,9 @@ class _Visit:
         """Connect a customer, and yield the function that runs one iteration. On exit, verify the
         customer's orders."""
         with Client(self._frontends, first=number) as store:
-            customer = _Customer(number, store, rng, self)
-            yield customer.look_up
-            customer.check_orders()
+            customer = Customer(number, _SdkTransport(store), rng, self)
+            yield lambda: _complete(customer.look_up())
+            _complete(customer.check_orders())
 
     def watch(self, progress: Callable[[str], None]) -> None:
         """Report progress until all customers have finished."""
@@ -97,23 +134,32 @@ class _Visit:
         while self.engine.wait(PROGRESS_S):
             progress(line.format_map(self.engine.counts()))
 
-    def report(self) -> CustomerReport:
-        """Build the report of all customers' requests and order checks. If a customer's thread
-        failed, raise the first such exception."""
+    def report(self, cpu_s: float) -> CustomerReport:
+        """Build the report of all customers' requests and order checks, which took `cpu_s` of CPU
+        time. If a customer's thread failed, raise the first such exception."""
         if self._errors:
             raise self._errors[0]
         counts, seconds = self.engine.counts(), time.monotonic() - self.began
         requests = sorted(self.engine.samples(), key=lambda request: request.began_s)
-        return CustomerReport(
-            requests, counts["orders"], counts["verified"], self.mismatches, seconds, self.began
-        )
+        orders = counts["orders"], counts["verified"]
+        return CustomerReport(requests, *orders, self.mismatches, seconds, self.began, cpu_s)
 
 
-class _Customer:
-    """A simulated customer, which runs in its own thread and remembers the orders that it
-    placed."""
+def _items_of(frontends: Sequence[str]) -> tuple[str, ...]:
+    with Client(frontends, retry_s=START_S) as client:
+        return tuple(found.item for found in client.items())
 
-    def __init__(self, number: int, store: Client, rng: random.Random, visit: _Visit) -> None:
+
+def _complete(steps: Steps[None]) -> None:
+    """Run a coroutine that never waits for the event loop."""
+    for _ in steps:
+        pass
+
+
+class Customer:
+    """A simulated customer, which remembers the orders that it placed."""
+
+    def __init__(self, number: int, store: Transport, rng: random.Random, visit: Visit) -> None:
         self._number = number
         self._store = store
         self._rng = rng
@@ -124,16 +170,16 @@ class _Customer:
         self._sell_share = usual if visit.settings.sell_share is None else visit.settings.sell_share
         self._orders: list[tuple[str, dict[str, Any]]] = []  # the idempotency key and the order
 
-    def check_orders(self) -> None:
+    def check_orders(self) -> Steps[None]:
         """Read back each order that this customer placed, and record any mismatch."""
         for request_id, order in self._orders:
             if not self._visit.aborted:
-                self._check(request_id, order)
+                yield from self._check(request_id, order)
 
-    def look_up(self) -> None:
+    def look_up(self) -> Steps[None]:
         """Look up a random item, and trade it with probability p."""
         name = self._rng.choice(self._visit.items)
-        status, found = self._ask(LOOKUP, "GET", path_to(self._shop.items + "{}", name))
+        status, found = yield from self._ask(LOOKUP, "GET", path_to(self._shop.items + "{}", name))
         shown = str(found.get("quantity"))
         if status and (found.get("name") != name or not shown.isdecimal()):
             self._visit.mismatches.append(f"expected item {name}, got {found or status}")
@@ -141,22 +187,23 @@ class _Customer:
         sells = self._rng.random() < self._sell_share
         quantity = self._rng.randint(*self._settings.quantities)
         if self._rng.random() < self._settings.p and (sells or stock):
-            self._trade(name, SELL if sells else BUY, quantity if sells else min(quantity, stock))
+            side, units = (SELL, quantity) if sells else (BUY, min(quantity, stock))
+            yield from self._trade(name, side, units)
 
-    def _trade(self, name: str, side: str, quantity: int) -> None:
+    def _trade(self, name: str, side: str, quantity: int) -> Steps[None]:
         body: dict[str, Any] = {self._shop.name: name, "quantity": quantity}
         order: dict[str, Any] = {"name": name, "quantity": quantity}
         if self._shop.side:
             body[self._shop.side] = order["side"] = side
         request_id = new_request_id()
-        status, found = self._ask(PURCHASE, "POST", self._shop.orders, request_id, body)
+        status, found = yield from self._ask(PURCHASE, "POST", self._shop.orders, request_id, body)
         if status in GOOD:
             self._orders.append((request_id, {"number": found.get("number"), **order}))
             self._visit.engine.record(orders=1)
 
-    def _check(self, request_id: str, order: dict[str, Any]) -> None:
+    def _check(self, request_id: str, order: dict[str, Any]) -> Steps[None]:
         path = path_to(self._shop.orders + "/{}", order["number"])
-        status, found = self._ask(ORDER, "GET", path, request_id)
+        status, found = yield from self._ask(ORDER, "GET", path, request_id)
         if all(str(found.get(key)).lower() == str(order[key]).lower() for key in order):
             self._visit.engine.record(verified=1)
         elif status:
@@ -169,15 +216,15 @@ class _Customer:
         path: str,
         request_id: str = "",
         body: dict[str, Any] | None = None,
-    ) -> tuple[int, dict[str, Any]]:
+    ) -> Steps[tuple[int, dict[str, Any]]]:
         """Retry a request until it gets a definite response or runs out of attempts. Returns the
         status (0 without a definite response) and the response's fields."""
         began = time.monotonic()
         noticed: list[str] = []
         status, found, cached = 0, dict[str, Any](), False
-        attempts: list[tuple[HttpAnswer | None, str]] = []
+        attempts: list[Attempt] = []
         while not status and len(noticed) < self._settings.tries:
-            answer, reason = self._store.attempt(method, path, request_id, body)
+            answer, reason = yield from self._store.attempt(method, path, request_id, body)
             attempts.append((answer, reason))
             if answer is not None and (
                 responses.settles(answer, path, request_id, body)
@@ -188,7 +235,7 @@ class _Customer:
             if status not in DEFINITE:
                 status = 0
                 noticed.append(_kind_of(reason))
-                self._store.next_frontend(answer)
+                yield from self._store.next_frontend(answer)
         latency_ms = (time.monotonic() - began) * 1000
         began_s = began - self._visit.began
         request = CustomerRequest(
@@ -235,7 +282,8 @@ def run(
     returns, however many iterations that takes. With `checks_when_interrupted` a first
     KeyboardInterrupt only ends the lookups: the customers check their orders, and a report is
     returned. `show` receives a line for each response or failed attempt. Raises StoreError."""
-    visit = _Visit(frontends, settings, show)
+    visit = Visit(frontends, settings, show)
+    used_s = time.process_time()
     iterations = 0 if meanwhile else settings.iterations
     behavior = Behavior(visit.session, settings.pause_s, iterations=iterations)
     try:
@@ -255,4 +303,4 @@ def run(
         visit.engine.stop()
         visit.engine.wait()
         raise
-    return visit.report()
+    return visit.report(time.process_time() - used_s)

@@ -90,8 +90,8 @@ class Measure(_Mode):
     """Measures request latencies for `seconds`, or for `requests` in total, after `warm` warm-up
     requests per client.
 
-    Returns the duration, the number of failures, and the latencies of successful requests, with
-    their `Server-Timing` headers if `timings` is set.
+    Returns the duration, the generator's CPU time, the number of failures, and the latencies of
+    successful requests, with their `Server-Timing` headers if `timings` is set.
     """
 
     def _run(self) -> dict[str, Any]:
@@ -111,8 +111,9 @@ class Measure(_Mode):
                 if self._task.get("timings"):
                     result["timings"].append(response.header("Server-Timing"))
 
+        used_s = time.thread_time()
         event_loop.run(itertools.starmap(client, clients))
-        return {"seconds": time.monotonic() - began, **result}
+        return {"seconds": time.monotonic() - began, "cpu_s": time.thread_time() - used_s, **result}
 
     def _warm_up(self, connection: LoadConnection, source: RequestSequence) -> Steps[None]:
         for _ in range(int(self._task.get("warm", 0))):

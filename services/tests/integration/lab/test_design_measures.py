@@ -15,9 +15,9 @@ import pytest
 from emporium.cli.designs import steps, tests_step
 from emporium.cli.designs.__main__ import run
 from emporium.cli.designs.plan import Design
+from emporium.cli.designs.sites import ThisMachine
 from emporium.cli.designs.steps import Step
 from emporium.cli.shared.console import Console
-from emporium.lab.bench.course import cost_by_tier
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 
@@ -27,17 +27,19 @@ pytestmark = [pytest.mark.long, pytest.mark.local]
 def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch) -> None:
     """Every file that the report links to exists."""
     monkeypatch.setattr(steps, "CLIENTS", (2,))
-    monkeypatch.setattr(cost_by_tier, "PORTIONS", 1)
+    monkeypatch.setattr(steps, "KILLS", 2)
     bookstore = [
         Step("Tests", partial(tests_step.run, names=["race"])),
         Step("Response times", partial(steps.response_times, requests=8)),
     ]
-    toy_store = [Step("Sweep", partial(steps.caching_and_failures, iterations=4))]
+    toy_store = [
+        Step("Sweep", partial(steps.caching_and_failures, iterations=4)),
+    ]
     designs = [Design("bookstore", bookstore, []), Design("toy-store", toy_store, [])]
     stream = io.StringIO()
-    assert run(designs, tmp_path, Console(stream)) == 0, stream.getvalue()
+    assert run(designs, tmp_path, Console(stream), ThisMachine()) == 0, stream.getvalue()
     files = re.findall('(?:src|href)="([^#]+?)"', (tmp_path / "report.html").read_text("utf-8"))
-    assert sorted(Path(each).suffix for each in files) == [".svg"] * 4
+    assert sorted(Path(each).suffix for each in files) == [".svg"] * 5
     assert all((tmp_path / each).is_file() for each in files)
 
 

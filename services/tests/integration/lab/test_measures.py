@@ -15,7 +15,7 @@ from emporium.cli.commands.lab import bench, evaluate
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
-from emporium.lab.bench.course import cost_by_tier
+from emporium.lab.bench.course import cost_by_tier, repeats
 from emporium.lab.bench.faults import failover, lasting_faults
 from emporium.lab.bench.large_stores import archiving, mass_expiry, scale
 from emporium.lab.bench.load import connections, overload, throughput, viewers
@@ -81,10 +81,10 @@ def test_bench_compares_a_store_with_a_bare_endpoint(
     assert found["rates"][0]["system"] in printed(console)
 
 
-@pytest.mark.usefixtures("_small", "_in_process")
+@pytest.mark.usefixtures("_small")
 def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypatch) -> None:
     """With eight requests of each kind, from one and two clients, all tables are written."""
-    monkeypatch.setattr(cost_by_tier, "PORTIONS", 2)
+    monkeypatch.setattr(repeats, "RUNS", 2)
     monkeypatch.setattr(cost_by_tier, "WARM", 1)
     path = tmp_path / "docs" / "EVALUATION.md"
     words = ["--clients", "1,2", "--requests", "8", "--output", str(path), "--no-plots"]
@@ -98,12 +98,12 @@ def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypa
     assert {"frontend", "order"} <= tiers["buy"] <= {"frontend", "order", "catalog"}
     lifetimes = {lifetime["mode"]: lifetime for lifetime in figures["lifetimes"]}
     assert not any(lifetime["failed"] for lifetime in lifetimes.values())
-    assert figures["bare_ms"].keys() == {"1", "2"}
+    assert all(len(cell["runs_ms"]["client"]) == 2 and cell["cpu_ms"] for cell in figures["cells"])
     assert lifetimes["off"]["before_copies"] == 0
     assert lifetimes["server"]["after_copies"] == lifetimes["frontend"]["after_copies"] == 0
     slowest = max(cell["client_ms"] for cell in figures["cells"])
-    assert f"| {slowest:.3f} |" in path.read_text("utf-8")
-    assert f"{slowest:.3f}" in printed(console)
+    assert f"| {slowest:.2f} (" in path.read_text("utf-8")
+    assert f"{slowest:.2f}" in printed(console)
 
 
 @pytest.mark.usefixtures("_small", "_in_process")

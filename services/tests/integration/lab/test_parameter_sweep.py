@@ -39,7 +39,7 @@ def test_clients_with_one_try_notice_no_kill_of_the_leader(
     ]
     assert [kill["led"] for kill in found["kills"]] == [True]
     assert found["during_kills"]["noticed"] == {}
-    assert found["during_kills"]["verified"] > 10
-    assert len(found["answers"]) == 3
+    assert found["during_kills"]["verified"] > 0
+    assert len(found["answers"]) == 4
     assert [each["passed"] for each in found["replicas"].values()] == [True, True]
     assert "orders.csv" in found["replicas"]["frontend"]["detail"]

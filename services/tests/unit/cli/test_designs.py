@@ -13,7 +13,10 @@ from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
 from emporium.cli.designs import steps, tests_step
 from emporium.cli.designs.__main__ import main, run
+from emporium.cli.designs.placement import Placement
 from emporium.cli.designs.plan import DESIGNS, Design
+from emporium.cli.designs.report import DesignsReport
+from emporium.cli.designs.sites import SiteError, ThisMachine
 from emporium.cli.designs.steps import Outcome, Step
 from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
@@ -24,8 +27,8 @@ from emporium.lab.bench.course.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
     ParameterSweepResult,
-    ReplicaKill,
 )
+from emporium.lab.bench.course.replica_kills import ReplicaKill
 from emporium.lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
 from emporium.lab.report.document import Paragraph
 from emporium.lab.report.results import Report, ScenarioResult
@@ -35,7 +38,7 @@ from emporium.local.folder import StoreFolder
 GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False, detail="broken")
 
 
-def passes(design: str, output: Path, _console: Console) -> Outcome:
+def passes(design: str, output: Path, *_: object) -> Outcome:
     """A step that writes a file and passes."""
     (output / design / "images").mkdir(parents=True, exist_ok=True)
     (output / design / "images" / "plot.svg").touch()
@@ -61,7 +64,7 @@ def run_with(first, output: Path) -> tuple[int, str, str]:
         Design("toy-store", [Step("Second", passes)], []),
     ]
     stream = io.StringIO()
-    code = run(designs, output, Console(stream))
+    code = run(designs, output, Console(stream), ThisMachine())
     return code, stream.getvalue(), (output / "report.md").read_text("utf-8")
 
 
@@ -104,6 +107,66 @@ def test_an_interrupted_run_does_not_show_the_earlier_one(tmp_path: Path) -> Non
     assert "results of" not in report
     files = {each.name for each in tmp_path.rglob("*") if each.is_file()}
     assert files == {"server.py", "report.html", "report.md"}
+
+
+def test_an_unusable_site_ends_the_run(tmp_path: Path) -> None:
+    """Each further step would wait for the same failure."""
+
+    def cannot_install(*_: object) -> Outcome:
+        raise SiteError("no storage class")
+
+    code, shown, report = run_with(cannot_install, tmp_path)
+    assert code == 1 and "no storage class" in shown and "no storage class" in report
+    assert "results of toy-store" not in report
+
+
+def nodes(**roles: str) -> dict[str, list[str]]:
+    """Each word has the nodes of one process, as letters."""
+    return {"client": ["a"]} | {
+        f"{role}-{number}": list(word)
+        for role, words in roles.items()
+        for number, word in enumerate(words.split())
+    }
+
+
+THREE = nodes(frontend="a", catalog="b", order="c")
+
+
+@pytest.mark.parametrize(
+    ("design", "placement", "not_run"),
+    [
+        ("bookstore", Placement(), ["Test 5", "EC2"]),
+        ("bookstore", Placement(THREE), ["EC2"]),
+        ("bookstore", Placement(nodes(frontend="a", catalog="b", order="b")), ["Test 5", "EC2"]),
+        ("bookstore", Placement(nodes(frontend="ab", catalog="b", order="c")), ["Test 5", "EC2"]),
+        ("bookstore", Placement(THREE, {"off": THREE}, frozenset("ab")), ["EC2"]),
+        ("bookstore", Placement(THREE, {"off": THREE}, frozenset("abc")), []),
+        ("replicated-bookstore", Placement(nodes(catalog="a b c", order="d e f")), ["EC2"]),
+        (
+            "replicated-bookstore",
+            Placement(nodes(catalog="a b c", order="a b c")),
+            ["every", "EC2"],
+        ),
+        (
+            "replicated-bookstore",
+            Placement(nodes(catalog="a b c", order="a b b")),
+            ["tests 1 to 8", "every", "EC2"],
+        ),
+        ("toy-store", Placement(nodes(catalog="b", order="b b b")), ["several"]),
+        ("toy-store", Placement(nodes(catalog="b", order="b b c")), []),
+    ],
+)
+def test_several_machines_are_covered_only_by_different_nodes(
+    design: str, placement: Placement, not_run: list[str], tmp_path: Path, monkeypatch
+) -> None:
+    """The client's node does not count. The report names the nodes."""
+    monkeypatch.setattr(ThisMachine, "placement", lambda *_: placement)
+    chosen = [replace(each, not_run=[]) for each in DESIGNS if each.name == design]
+    DesignsReport(chosen, ThisMachine()).write(tmp_path)
+    ran, _, rest = (tmp_path / "report.md").read_text("utf-8").partition("Not run")
+    lines = rest.strip().splitlines()
+    assert all(word in line for word, line in zip(not_run, lines, strict=True))
+    assert all(f"| {name} | {', '.join(each)} |" in ran for name, each in placement.tests.items())
 
 
 def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
@@ -155,7 +218,7 @@ def test_tests_pass_only_if_each_scenario_ran_and_passed(
         report.write(Path(arguments.output) / "scenarios", "scenarios")
 
     monkeypatch.setattr(scenarios, "run_scenarios", write_report)
-    outcome = tests_step.run("bookstore", tmp_path, Console(), ["3-4"])
+    outcome = tests_step.run("bookstore", tmp_path, Console(), ThisMachine(), ["3-4"])
     assert outcome.passed == passed
     assert all("broken" in check.detail for check in outcome.checks if not check.passed)
 
@@ -174,8 +237,8 @@ def test_response_times_need_responses_and_invalidation(
     failed: int, changes: dict, *, passed: bool
 ) -> None:
     """A failed request, an unused cache and a stale hit each fail the step."""
-    cycle = replace(CopyLifetime("server", 1.0, 5.0, 2.0, 1.0, 0.0), **changes)
-    found = Evaluation({}, 8, (1,), {}, (Cell("buy", "server", 1, 5.0, {}, failed),), (cycle,))
+    cycle = replace(CopyLifetime("server", {}, 1.0, 0.0), **changes)
+    found = Evaluation({}, 8, 1, (1,), (Cell("buy", "server", 1, {}, failed, 0.0),), (cycle,))
     assert Outcome(steps.evaluation_checks(found)).passed == passed
 
 
@@ -192,13 +255,13 @@ KILL = ReplicaKill("order-2", led=True, killed_s=1.0, healthy_s=2.0)
         {"during_kills": replace(CLIENTS, verified=1)},
         {"replicas": {"frontend": BAD}},
         {"kills": [replace(KILL, led=False)]},
-        {"points": [MeasuredPoint("frontend", 0, CustomerReport([replace(HIT, cached=False)]))]},
+        {"points": [MeasuredPoint("frontend", 0, [CustomerReport([replace(HIT, cached=False)])])]},
     ],
 )
 def test_each_fault_of_a_sweep_fails_one_check(changes: dict) -> None:
     """Without the fault, all checks pass."""
     asked = ParameterSweep("toys", "", CustomerSettings())
-    points = [MeasuredPoint("frontend", 0, CLIENTS)]
+    points = [MeasuredPoint("frontend", 0, [CLIENTS])]
     result = ParameterSweepResult(asked, {}, points, [KILL], CLIENTS, {"frontend": GOOD})
     assert Outcome(steps.sweep_checks(result)).passed
     assert sum(not each.passed for each in steps.sweep_checks(replace(result, **changes))) == 1

@@ -2,7 +2,6 @@
 
 import argparse
 import json
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +11,7 @@ from emporium.core.ops.config.arguments import whole_number, whole_numbers
 from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.course import cost_by_tier
 from emporium.lab.bench.course.cost_by_tier import Evaluation
+from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.lab.report import evaluation as evaluation_report
 from emporium.lab.report import evaluation_plots, writer
 from emporium.lab.report.matplotlib import require_matplotlib
@@ -83,11 +83,14 @@ def run_evaluate(arguments: argparse.Namespace, console: Console) -> int:
     if not arguments.no_plots:
         require_matplotlib()
     console.line(f"Machine: {systems_under_test.machine_line()}")
-    with stop_signals_interrupt():
-        found = cost_by_tier.evaluate(arguments.clients, arguments.requests, console.line)
+    try:
+        with stop_signals_interrupt():
+            found = cost_by_tier.evaluate(arguments.clients, arguments.requests, console.line)
+    except DeadlinePassedError as error:
+        raise LocalError(str(error)) from None
     show(console, found)
     if arguments.json:
-        writer.write_json(Path(arguments.json), asdict(found))
+        writer.write_json(Path(arguments.json), found.figures())
     path = Path(arguments.output)
     if not arguments.no_plots:
         evaluation_plots.draw(found, path.parent / IMAGES)

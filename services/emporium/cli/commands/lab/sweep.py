@@ -17,11 +17,14 @@ from emporium.core.ops.config.arguments import whole_number
 from emporium.editions import DEFAULT, EditionError, find_edition
 from emporium.editions.files import items_as_lines
 from emporium.lab.bench.course import parameter_sweep
-from emporium.lab.bench.course.parameter_sweep import KILLS, NONE, RANDOM, ParameterSweep
+from emporium.lab.bench.course.parameter_sweep import ParameterSweep
+from emporium.lab.bench.course.replica_kills import KILLS, NONE, RANDOM
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError
 from emporium.lab.report import parameter_sweep as parameter_sweep_report
 from emporium.lab.report import writer
+from emporium.lab.report.comparisons import sections
 from emporium.lab.report.matplotlib import require_matplotlib
+from emporium.lab.report.sweep_answers import answers
 from emporium.lab.workload.customer_arguments import (
     LARGEST_SEED,
     MOST_CLIENTS,
@@ -151,7 +154,7 @@ def run_parameter_sweep(arguments: argparse.Namespace, console: Console) -> int:
     writer.write_csv(stem.with_suffix(".csv"), parameter_sweep_report.CSV_HEAD, rows)
     if not arguments.no_plots:
         parameter_sweep_report.draw(result, folder / parameter_sweep_report.IMAGES)
-    writer.show(console, *parameter_sweep_report.conclusions(result))
+    writer.show(console, *sections(answers(result)))
     console.line()
     console.line(f"Wrote {stem}.md, .json and .csv")
     return 0 if result.good else 1

@@ -1,25 +1,29 @@
 """Measures latency per tier with and without a cache, and the cost of cache invalidation.
 
-The course designs ask for these measurements. Stores that differ only in their cache mode run at
-the same time as a minimal Flask server (the "bare endpoint"), which shows the cost of HTTP. They
-are measured alternately, in several batches, so that background noise affects all of them. The
+The bookstore designs ask for these measurements. Each run visits every point once, and alternates
+between the stores, so that background noise affects all points and shows in their spread. The
 requests use the bookstore's routes, and the time per tier (frontend, cache, order, catalog) comes
 from the `Server-Timing` response header.
 """
 
 import math
 import statistics
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, field, replace
+from itertools import product
 from typing import Any
+from urllib.parse import urlsplit
 
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench import systems_under_test
-from emporium.lab.bench.measuring import alternate, mean_by_tier
-from emporium.lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
-from emporium.lab.cluster.local import LocalCluster
-from emporium.local.failback import wait_for_preferred_leaders
+from emporium.lab.bench.course import repeats
+from emporium.lab.bench.course.repeats import Repeated
+from emporium.lab.bench.course.stores import settle
+from emporium.lab.bench.measuring import mean_by_tier
+from emporium.lab.cluster.port import Cluster
+from emporium.lab.workload import generator
+from emporium.local.errors import LocalError
 
 Progress = Callable[[str], None]
 
@@ -27,53 +31,66 @@ OFF, SERVER, FRONTEND = "off", "server", "frontend"
 MODES = (OFF, SERVER, FRONTEND)
 SEARCH, LOOK_UP, BUY = "search", "lookup", "buy"
 OPERATIONS = {
-    SEARCH: {"get": [f"/search?topic={topic}" for topic in systems_under_test.TOPICS]},
-    LOOK_UP: {"get": [f"/lookup?item_number={book}" for book in systems_under_test.BOOKS]},
-    BUY: {"get": [f"/buy?item_number={book}" for book in systems_under_test.BOOKS]},
+    SEARCH: [f"/search?topic={topic}" for topic in systems_under_test.TOPICS],
+    LOOK_UP: [f"/lookup?item_number={book}" for book in systems_under_test.BOOKS],
+    BUY: [f"/buy?item_number={book}" for book in systems_under_test.BOOKS],
 }
-BARE = "bare"
-PORTIONS = 4
-WARM = 10
+CLIENT = "client"
+"""The name of the end-to-end latency among the tiers."""
+STEPS = BEFORE, PURCHASE, AFTER = "hit", "buy", "after"
+"""The requests of an invalidation cycle."""
+WARM = 7  # the warm-up covers this many books, because each client starts at the next one
 LEAST_ROUNDS = 10
 ROUNDS_SHARE = 5  # the number of invalidation cycles is the request count divided by this
 
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """Mean response times of one operation in ms: for the client, and by tier."""
+    """The response times of one operation. `runs_ms` has each run's mean, for `CLIENT` and by
+    tier. `cpu_ms` is the load generator's CPU time per request."""
 
     operation: str
     mode: str
     clients: int
-    client_ms: float
-    tiers_ms: dict[str, float]
+    runs_ms: dict[str, list[float]]
     failed: int
+    cpu_ms: float
+
+    def latency(self, tier: str = CLIENT) -> Repeated:
+        """The time in a tier, including the tiers that it calls."""
+        return Repeated.of(self.runs_ms.get(tier, ()))
+
+    @property
+    def tiers_ms(self) -> dict[str, float]:
+        """The mean time in each tier."""
+        return {tier: self.latency(tier).mean for tier in self.runs_ms if tier != CLIENT}
 
 
 @dataclass(frozen=True, slots=True)
 class CopyLifetime:
-    """The median latencies of an invalidation cycle, in ms: a cached lookup, the purchase that
-    invalidates the entry, and the next lookup. `before_copies` and `after_copies` are the cache hit
-    rates of the two lookups. `failed` counts the requests that did not succeed."""
+    """An invalidation cycle: a cached lookup, the purchase that invalidates the entry, and the next
+    lookup. `runs_ms` has each run's median for the `STEPS`. `before_copies` and `after_copies` are
+    the cache hit rates of the two lookups. `failed` counts the requests that did not succeed."""
 
     mode: str
-    before_ms: float
-    buy_ms: float
-    after_ms: float
+    runs_ms: dict[str, list[float]]
     before_copies: float
     after_copies: float
     failed: int = 0
 
+    def latency(self, step: str) -> Repeated:
+        """The latency of one of the `STEPS`."""
+        return Repeated.of(self.runs_ms[step])
+
 
 @dataclass(frozen=True, slots=True)
 class Evaluation:
-    """The results of `evaluate`. `bare_ms` is the mean response time of the bare endpoint by number
-    of clients."""
+    """The results of a `CostByTier`. `requests` is the total per point, over all `runs`."""
 
     machine: dict[str, str]
     requests: int
+    runs: int
     clients: tuple[int, ...]
-    bare_ms: dict[int, float]
     cells: tuple[Cell, ...]
     lifetimes: tuple[CopyLifetime, ...]
 
@@ -93,96 +110,100 @@ class Evaluation:
         """The invalidation cycle's result for a cache mode. Raises KeyError."""
         return {lifetime.mode: lifetime for lifetime in self.lifetimes}[mode]
 
+    def joined(self, other: Evaluation) -> Evaluation:
+        """These results and those of other stores."""
+        lifetimes = self.lifetimes + other.lifetimes
+        return replace(self, cells=self.cells + other.cells, lifetimes=lifetimes)
 
-def evaluate(
-    clients: Sequence[int],
-    requests: int,
-    progress: Progress,
-    stores: Mapping[str, AbstractContextManager[LocalCluster]] | None = None,
-    operations: Mapping[str, dict[str, list[str]]] = OPERATIONS,
-) -> Evaluation:
-    """Measure each operation in each cache mode and at each client count, and then the cost of
-    cache invalidation. `stores` starts a bookstore for each cache mode, including `OFF`, and
-    `operations` has the requests for its books. Raises LocalError."""
-    stores = stores or {mode: systems_under_test.store(3, mode) for mode in MODES}
-    progress(f"Starting a bare endpoint and {plural(len(stores), 'store')}")
-    with systems_under_test.all_of(systems_under_test.bare_endpoint(), *stores.values()) as started:
-        bare, clusters = started[0], dict(zip(stores, started[1:], strict=True))
+    def figures(self) -> dict[str, Any]:
+        """The results as JSON, with the means over the runs."""
+        found = asdict(self)
+        for cell, plain in zip(self.cells, found["cells"], strict=True):
+            plain.update(client_ms=cell.latency().mean, tiers_ms=cell.tiers_ms)
+        for cycle, plain in zip(self.lifetimes, found["lifetimes"], strict=True):
+            means = (cycle.latency(step).mean for step in STEPS)
+            plain.update(zip(("before_ms", "buy_ms", "after_ms"), means, strict=True))
+        return found
+
+
+@dataclass(frozen=True, slots=True)
+class CostByTier:
+    """The experiment. `operations` has the paths that each operation requests in turn."""
+
+    clients: tuple[int, ...]
+    requests: int
+    operations: dict[str, list[str]] = field(default_factory=OPERATIONS.copy)
+
+    def run(self, clusters: Mapping[str, Cluster], progress: Progress) -> Evaluation:
+        """Measure bookstores with ample stock, given by cache mode. Raises LocalError and
+        DeadlinePassedError."""
         for cluster in clusters.values():
-            wait_for_preferred_leaders(cluster.launcher, (), progress)
-        bare_ms: dict[int, float] = {}
-        cells: list[Cell] = []
-        for count in clients:
-            for operation, requested in operations.items():
-                progress(f"  {operation}, {plural(count, 'client')}")
-                systems = [
-                    SystemUnderTest(mode, _address(cluster), requested)
-                    for mode, cluster in clusters.items()
-                ]
-                if operation == LOOK_UP:
-                    systems.append(SystemUnderTest(BARE, bare, {"get": [LOOKUP]}))
-                found = _in_turns(systems, count, requests)
-                if operation == LOOK_UP:
-                    bare_ms[count] = _mean_ms(found[BARE])
-                cells += [_cell(operation, mode, count, found[mode]) for mode in clusters]
-        progress("  cache invalidation")
-        lifetimes = _lifetimes(clusters, max(LEAST_ROUNDS, requests // ROUNDS_SHARE))
-    return Evaluation(
-        systems_under_test.machine(),
-        requests,
-        tuple(clients),
-        bare_ms,
-        tuple(cells),
-        tuple(lifetimes),
-    )
+            settle(cluster)
+        addresses = {mode: urlsplit(each.frontends()[0]).netloc for mode, each in clusters.items()}
+        runs = repeats.RUNS
+        rounds = math.ceil(max(LEAST_ROUNDS, self.requests // ROUNDS_SHARE) / runs)
+        samples: dict[tuple[str, str, int], list[dict[str, Any]]] = defaultdict(list)
+        cycles: dict[str, list[dict[str, Any]]] = defaultdict(list)
+        for number in range(1, runs + 1):
+            progress(f"  run {number} of {runs}: {', '.join(self.operations)} and invalidation")
+            for count, operation, mode in product(self.clients, self.operations, addresses):
+                samples[operation, mode, count].append(
+                    self._sample(addresses[mode], operation, count)
+                )
+            for mode, address in addresses.items():
+                cycles[mode].append(generator.Cycle({"address": address, "rounds": rounds}).run())
+        return Evaluation(
+            systems_under_test.machine(),
+            self.requests,
+            runs,
+            self.clients,
+            tuple(_cell(*point, found) for point, found in samples.items()),
+            tuple(_lifetime(mode, rounds * runs, found) for mode, found in cycles.items()),
+        )
+
+    def _sample(self, address: str, operation: str, clients: int) -> dict[str, Any]:
+        task = {
+            "address": address,
+            "requests_of": {"get": self.operations[operation]},
+            "clients": clients,
+            "requests": math.ceil(self.requests / repeats.RUNS),
+            "warm": max(1, WARM - clients + 1),
+            "timings": True,
+        }
+        sample = generator.Measure(task).run()
+        if not sample["latencies_ms"]:
+            raise LocalError(f"{operation} at {address}: all {sample['failed']} requests failed")
+        return sample
 
 
-def _address(cluster: LocalCluster) -> str:
-    return systems_under_test.frontends_of(cluster)[0]
+def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evaluation:
+    """Run the experiment on a temporary store for each cache mode. Raises LocalError and
+    DeadlinePassedError."""
+    progress(f"Starting {plural(len(MODES), 'store')}")
+    stores = (systems_under_test.store(3, mode) for mode in MODES)
+    with systems_under_test.all_of(*stores) as started:
+        clusters = dict(zip(MODES, started, strict=True))
+        return CostByTier(tuple(clients), requests).run(clusters, progress)
 
 
-def _in_turns(
-    systems: Sequence[SystemUnderTest], clients: int, requests: int
-) -> dict[str, list[Sample]]:
-    portion = math.ceil(requests / PORTIONS)
-    options: dict[str, Any] = {"requests": portion, "warm": WARM, "timings": True}
-    named = {system.name: system for system in systems}
-    return alternate(
-        named, PORTIONS, lambda name, _: systems_under_test.measure(named[name], clients, **options)
-    )
+def _cell(operation: str, mode: str, clients: int, samples: Sequence[dict[str, Any]]) -> Cell:
+    means = [
+        {CLIENT: statistics.fmean(sample["latencies_ms"])} | mean_by_tier(sample["timings"])
+        for sample in samples
+    ]
+    runs_ms = {tier: [run.get(tier, 0.0) for run in means] for each in means for tier in each}
+    failed = sum(sample["failed"] for sample in samples)
+    requests = failed + sum(len(sample["latencies_ms"]) for sample in samples)
+    cpu_ms = 1000 * sum(sample["cpu_s"] for sample in samples) / requests
+    return Cell(operation, mode, clients, runs_ms, failed, cpu_ms)
 
 
-def _mean_ms(samples: Sequence[Sample]) -> float:
-    return statistics.fmean(each for sample in samples for each in sample.latencies_ms)
-
-
-def _cell(operation: str, mode: str, clients: int, samples: Sequence[Sample]) -> Cell:
-    headers = [header for sample in samples for header in sample.timings]
-    failed = sum(sample.failed for sample in samples)
-    return Cell(operation, mode, clients, _mean_ms(samples), mean_by_tier(headers), failed)
-
-
-def _lifetimes(clusters: dict[str, LocalCluster], rounds: int) -> list[CopyLifetime]:
-    portion = math.ceil(rounds / PORTIONS)
-
-    def measure(mode: str, _round: int) -> dict[str, Any]:
-        task = {"mode": "cycle", "address": _address(clusters[mode]), "rounds": portion}
-        return systems_under_test.generate(task)
-
-    results = alternate(clusters, PORTIONS, measure)
-    return [_lifetime(mode, portion * PORTIONS, parts) for mode, parts in results.items()]
-
-
-def _lifetime(mode: str, rounds: int, parts: Sequence[dict[str, Any]]) -> CopyLifetime:
-    def median_ms(name: str) -> float:
-        return float(statistics.median(ms for part in parts for ms in part["latencies_ms"][name]))
-
-    def share(name: str) -> float:
-        return sum(int(part["copies"][name]) for part in parts) / rounds
-
-    failed = sum(
-        rounds - sum(len(part["latencies_ms"][name]) for part in parts)
-        for name in ("hit", "buy", "after")
-    )
-    medians = median_ms("hit"), median_ms("buy"), median_ms("after")
-    return CopyLifetime(mode, *medians, share("hit"), share("after"), failed)
+def _lifetime(mode: str, rounds: int, runs: Sequence[dict[str, Any]]) -> CopyLifetime:
+    latencies = {step: [run["latencies_ms"][step] for run in runs] for step in STEPS}
+    medians = {
+        step: [statistics.median(each) for each in found if each]
+        for step, found in latencies.items()
+    }
+    before, after = (sum(run["copies"][step] for run in runs) / rounds for step in (BEFORE, AFTER))
+    failed = sum(rounds - sum(map(len, found)) for found in latencies.values())
+    return CopyLifetime(mode, medians, before, after, failed)

@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from itertools import chain, product
 from pathlib import Path
 
 import pytest
@@ -28,7 +29,15 @@ from emporium.lab.bench.systems_under_test import Sample
 from emporium.lab.downtime import longest_gap
 from emporium.lab.report import evaluation as evaluation_report
 from emporium.lab.report import evaluation_plots
-from emporium.lab.report.evaluation import document, shares, tier_rows
+from emporium.lab.report.comparisons import FALLS, LESS, MORE, RISES
+from emporium.lab.report.evaluation import document, tier_rows
+from emporium.lab.report.evaluation_answers import (
+    NO_LARGEST,
+    on_invalidation,
+    on_response_times,
+    on_tiers,
+    shares,
+)
 from emporium.lab.workload.latencies import percentile
 
 CLIENTS = (1, 9)
@@ -137,46 +146,71 @@ def test_gaps_are_shown_by_role_and_compared_with_both_aims() -> None:
 # --- the document ---
 
 
-def cell(operation: str, mode: str, clients: int) -> Cell:
-    """A cell whose times grow with the clients."""
+def runs(mean_ms: float, spread_ms: float) -> list[float]:
+    """Three runs around a mean."""
+    return [mean_ms - spread_ms, mean_ms, mean_ms + spread_ms]
+
+
+def cell(operation: str, mode: str, clients: int, spread_ms: float = 0.25) -> Cell:
+    """A cell whose times grow with the clients, and are lower with a cache."""
     behind = {"order": 5.0, "catalog": 3.0} if operation == BUY else {"catalog": 3.0}
     if operation != BUY and mode != OFF:
         behind = {"cache": 2.0} if mode == SERVER else {}
-    tiers = {"frontend": 6.0, **behind}
-    return Cell(operation, mode, clients, 8.0 * clients, tiers, 0)
+    tiers = {"client": 7.0 + clients - (mode != OFF), "frontend": 6.0, **behind}
+    runs_ms = {tier: runs(ms, spread_ms) for tier, ms in tiers.items()}
+    return Cell(operation, mode, clients, runs_ms, 0, 0.07)
+
+
+def invented(spread_ms: float) -> Evaluation:
+    """An evaluation whose means do not depend on the spread."""
+    cells = tuple(cell(*point, spread_ms) for point in product(OPERATIONS, MODES, CLIENTS))
+    steps = {
+        "hit": runs(1.0, spread_ms),
+        "buy": runs(8.0, spread_ms),
+        "after": runs(4.0, spread_ms),
+    }
+    lifetimes = tuple(CopyLifetime(mode, steps, 1.0, 0.0) for mode in MODES)
+    machine = {"cores": "2", "system": "Linux", "python": "CPython 3"}
+    return Evaluation(machine, 100, 3, CLIENTS, cells, lifetimes)
 
 
 @pytest.fixture
 def evaluation() -> Evaluation:
-    """An evaluation with invented times."""
-    cells = tuple(cell(op, mode, count) for op in OPERATIONS for mode in MODES for count in CLIENTS)
-    lifetimes = tuple(CopyLifetime(mode, 1.0, 8.0, 4.0, 1.0, 0.0) for mode in MODES)
-    machine = {"cores": "2", "system": "Linux", "python": "CPython 3"}
-    return Evaluation(machine, 100, CLIENTS, {1: 2.0, 9: 4.0}, cells, lifetimes)
+    """An evaluation with a small spread."""
+    return invented(0.25)
 
 
 def test_the_document_has_the_terminals_milliseconds(
     evaluation: Evaluation, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """No latency in it depends on that of the bare endpoint."""
+    """Each has its spread, and the client's own cost is related to a hit."""
     text = document(evaluation, "images", None)
-    assert "| 8.000 | 72.000 |" in text
-    assert "| 1.000 | 8.000 | 4.000 | 100% | 0% |" in text
+    assert "| 8.00 (7.75-8.25) | 16.00 (15.75-16.25) |" in text
+    assert "| 1.00 (0.75-1.25) | 8.00 (7.75-8.25) | 4.00 (3.75-4.25) | 100% | 0% |" in text
+    assert re.search(r"0\.070 ms .* 1% .*7\.00 ms", text)
     evaluate.show(Console(), evaluation)
-    latency = re.compile(r"\d+\.\d{3}")
+    latency = re.compile(r"\d+\.\d+")
     assert latency.findall(capsys.readouterr().out) == latency.findall(text)
-    slower = document(replace(evaluation, bare_ms={1: 5.0, 9: 7.0}), "images", None)
-    assert slower == text.replace("| 2.000 | 4.000 |", "| 5.000 | 7.000 |")
 
 
-def test_a_store_without_a_cache_has_no_invalidation_section(evaluation: Evaluation) -> None:
-    """Only the measured cache modes appear."""
-    cells = tuple(each for each in evaluation.cells if each.mode == OFF)
-    uncached = replace(evaluation, cells=cells, lifetimes=(evaluation.lifetime(OFF),))
-    text = document(uncached, "images", None)
-    assert "| buy, no cache | 8.000 | 72.000 |" in text
-    assert "cache server" not in text
-    assert evaluation_report.COPIES_PLOT not in text
+@pytest.mark.parametrize(("spread_ms", "claimed"), [(0.25, {LESS, MORE, RISES}), (5.0, set())])
+def test_no_trend_within_the_spread_is_stated(spread_ms: float, claimed: set[str]) -> None:
+    """The same means show trends only with a small spread."""
+    found = invented(spread_ms)
+    answers = {**on_response_times(found), **on_tiers(found), **on_invalidation(found)}
+    words = re.findall(r"\w+", " ".join(chain(*answers.values())))
+    assert {LESS, MORE, RISES, FALLS}.intersection(words) == claimed
+
+
+@pytest.mark.parametrize(("catalog_ms", "is_clear"), [([4, 4, 4], True), ([2, 5, 5], False)])
+def test_a_tier_dominates_only_beyond_the_spread(
+    catalog_ms: list[float], evaluation: Evaluation, *, is_clear: bool
+) -> None:
+    """The catalog has the largest mean share in both cases."""
+    runs_ms = {"client": [8.0] * 3, "frontend": [6.0] * 3, "catalog": catalog_ms}
+    cells = tuple(replace(each, runs_ms=runs_ms) for each in evaluation.cells)
+    (search, *_), _ = on_tiers(replace(evaluation, cells=cells)).values()
+    assert (NO_LARGEST not in search) == is_clear
 
 
 def test_a_report_without_plots_links_to_none(evaluation: Evaluation) -> None:
@@ -211,12 +245,13 @@ def test_the_bench_comes_first_and_has_a_section_of_its_own(evaluation: Evaluati
 def test_tiers_are_shown_from_the_outside_in() -> None:
     """A tier that no answer names has no row."""
     rows = tier_rows(LOOK_UP, [cell(LOOK_UP, SERVER, 1)])
-    assert rows == [("client", [8.0]), ("frontend", [6.0]), ("cache", [2.0])]
+    means = [(tier, latency.mean) for tier, (latency,) in rows]
+    assert means == [("client", 7.0), ("frontend", 6.0), ("cache", 2.0)]
 
 
 def test_shares_add_up_to_what_the_client_sees() -> None:
     """The share of a tier excludes the tiers behind it."""
-    assert shares(cell(BUY, OFF, 1)) == {
+    assert {tier: each.mean for tier, each in shares(cell(BUY, OFF, 1)).items()} == {
         "HTTP": 2.0,
         "frontend": 1.0,
         "order": 2.0,
@@ -224,7 +259,8 @@ def test_shares_add_up_to_what_the_client_sees() -> None:
     }
     for operation in OPERATIONS:
         for mode in MODES:
-            assert sum(shares(cell(operation, mode, 1)).values()) == 8.0
+            found = cell(operation, mode, 1)
+            assert sum(each.mean for each in shares(found).values()) == found.latency().mean
 
 
 @pytest.mark.slow

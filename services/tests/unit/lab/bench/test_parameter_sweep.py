@@ -18,26 +18,17 @@ from emporium.lab.bench.course.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
     ParameterSweepResult,
-    ReplicaKill,
     measure,
 )
+from emporium.lab.bench.course.replica_kills import ReplicaKill
 from emporium.lab.report import plots
+from emporium.lab.report.comparisons import FALLS, LESS, MORE, RISES
 from emporium.lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
-from emporium.lab.report.parameter_sweep import (
-    FASTER,
-    INCONCLUSIVE,
-    NEGLIGIBLE,
-    SLOWER,
-    answers,
-    csv_rows,
-    document,
-    draw,
-)
-from emporium.lab.workload import customers
+from emporium.lab.report.parameter_sweep import csv_rows, document, draw
+from emporium.lab.report.sweep_answers import CACHING, LOAD, NOTICED, SAME, answers
+from emporium.lab.workload import fast_customers
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.errors import CommandLineError
-
-NOTICED, SAME = 1, 2
 
 
 def report(lookup_ms: float, *noticed: str) -> CustomerReport:
@@ -46,58 +37,86 @@ def report(lookup_ms: float, *noticed: str) -> CustomerReport:
     status = 0 if noticed else 200
     purchase = CustomerRequest(0, PURCHASE, 1.5, 40.0, status, noticed)
     orders = 0 if noticed else 1
-    return CustomerReport([lookup, purchase], orders, orders, seconds=2.0)
+    return CustomerReport([lookup, purchase], orders, orders, seconds=2.0, cpu_s=0.0001)
+
+
+def points(spread_ms: float) -> list[MeasuredPoint]:
+    """Two probabilities with and without a cache. The means do not depend on the spread."""
+    return [
+        MeasuredPoint(cache, p, [report(ms + step * spread_ms) for step in (-1, -1, 2)])
+        for p, times in ((0.0, (2.0, 4.0)), (0.8, (3.0, 4.0)))
+        for cache, ms in zip(("frontend", "off"), times, strict=True)
+    ]
 
 
 @pytest.fixture
 def result() -> ParameterSweepResult:
-    """Two probabilities with and without a cache, and one kill."""
-    points = [
-        MeasuredPoint(cache, p, report(ms))
-        for p, times in ((0.0, (1.0, 4.0)), (0.8, (3.0, 4.0)))
-        for cache, ms in zip(("frontend", "off"), times, strict=True)
-    ]
+    """Points with a small spread, and one kill."""
     equal = Finding("replicas equal", passed=True, detail="3 replicas with 7 orders each")
     return ParameterSweepResult(
         ParameterSweep("toys", "", CustomerSettings(clients=5, tries=1)),
         {"cores": "2"},
-        points,
+        points(0.1),
         [ReplicaKill("order-2", led=True, killed_s=0.5, healthy_s=1.0)],
         report(2.0),
         {"frontend": equal},
     )
 
 
+def claims(sentences: list[str]) -> list[str]:
+    """The words that state a difference."""
+    return re.findall(rf"\b({LESS}|{MORE}|{RISES}|{FALLS})\b", " ".join(sentences))
+
+
 def test_the_seeds_questions_are_answered_from_the_figures(result: ParameterSweepResult) -> None:
-    """Yes and no come from the results, with their numbers."""
-    caching, noticed, same = answers(result).values()
-    assert caching.startswith(FASTER)
-    assert {"50%", "75%", "25%", "100%"} <= set(re.findall(r"\d+%", caching))
-    assert sorted(re.findall(r"\d\.\d", caching)) == ["1.0", "2.0", "3.0", "4.0"]
-    assert noticed.startswith("No")
-    assert same.startswith("Yes") and result.replicas["frontend"].detail in same
+    """The cache helps at both probabilities, but less at the higher one."""
+    found = answers(result)
+    assert claims(found[CACHING]) == [LESS, LESS, FALLS]
+    assert {"50%", "25%", "100%"} <= set(re.findall(r"\d+%", " ".join(found[CACHING])))
+    assert claims(found[LOAD]) == [RISES]
+    assert found[NOTICED][0].startswith("No")
+    assert found[SAME][0].startswith("Yes") and result.replicas["frontend"].detail in found[SAME][0]
     assert result.good
 
 
 def test_a_cache_may_cost_more_than_it_saves(result: ParameterSweepResult) -> None:
-    """The answer says so, and that a small difference is none."""
-    plain = [point for point in result.points if point.cache == "off"]
-    for own_ms, words in ((6.0, SLOWER), (4.1, NEGLIGIBLE)):
-        own = [MeasuredPoint("frontend", point.p, report(own_ms)) for point in plain]
-        caching = answers(replace(result, points=[*own, *plain]))["How much does caching help?"]
-        assert caching.startswith(words)
+    """The answer says so."""
+    plain = result.by_cache["off"]
+    own = [MeasuredPoint("frontend", point.p, [report(6.0)] * 3) for point in plain]
+    assert claims(answers(replace(result, points=[*own, *plain]))[CACHING]) == [MORE, MORE]
 
 
-def test_few_lookups_with_mixed_times_tell_nothing(result: ParameterSweepResult) -> None:
-    """A mean that one slow lookup makes is no answer about caches."""
-    times = {"frontend": (4.0, 20.0), "off": (5.0, 7.0)}
-    points = [
-        MeasuredPoint(cache, p, report(ms))
-        for cache, column in times.items()
-        for p, ms in zip((0.0, 0.8), column, strict=True)
+def test_no_trend_within_the_spread_is_stated(result: ParameterSweepResult) -> None:
+    """The means are those that show trends with a small spread."""
+    assert not claims([document(replace(result, points=points(1.0)))])
+
+
+@pytest.mark.parametrize(("leader_ms", "claimed"), [((412, 40, 90), []), ((412, 70, 90), [MORE])])
+def test_kills_are_compared_by_their_spread(
+    leader_ms: tuple[int, ...], claimed: list[str], result: ParameterSweepResult
+) -> None:
+    """Each kill gets the slowest request that overlaps it, even if that began earlier."""
+    slowest = [*leader_ms, 20, 30, 60]
+    kills = [ReplicaKill("order-2", n < 3, 10.0 * n + 1, 10.0 * n + 5) for n in range(6)]
+    requests = [
+        CustomerRequest(0, PURCHASE, kill.killed_s + offset_s, latency_ms, 200, ())
+        for kill, ms in zip(kills, slowest, strict=True)
+        for offset_s, latency_ms in ((-0.01, ms), (1.0, 2.0), (6.0, 999.0))
     ]
-    caching = answers(replace(result, points=points))["How much does caching help?"]
-    assert caching.startswith(INCONCLUSIVE)
+    result = replace(result, kills=kills, during_kills=CustomerReport(requests))
+    assert [result.slowest_ms(kill) for kill in kills] == slowest
+    assert claims(answers(result)[NOTICED]) == claimed
+
+
+def test_the_report_has_the_clients_own_cost(result: ParameterSweepResult) -> None:
+    """It is related to the hits."""
+    assert re.search(r"0\.050 ms .* [23]% .*2\.00 ms", document(result))
+
+
+def test_a_bazaars_sales_are_no_purchases(result: ParameterSweepResult) -> None:
+    """Its customers buy and sell."""
+    assert PURCHASE in document(result)
+    assert PURCHASE not in document(replace(result, asked=replace(result.asked, edition="stocks")))
 
 
 def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
@@ -106,9 +125,9 @@ def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
     """Each of them alone spoils it."""
     different = replace(result.replicas["frontend"], passed=False, detail="digest: a, b")
     unequal = replace(result, replicas={"frontend": different})
-    assert list(answers(unequal).values())[SAME].startswith(f"NO: {different.detail}")
+    assert answers(unequal)[SAME][0].startswith(f"NO: {different.detail}")
     noticing = replace(result, during_kills=report(2.0, "503"))
-    assert list(answers(noticing).values())[NOTICED].startswith("Yes: 1 x 503")
+    assert answers(noticing)[NOTICED][0].startswith("Yes: 1 x 503")
     assert not unequal.good and not noticing.good
 
 
@@ -116,8 +135,10 @@ def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
 def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Path) -> None:
     """The text has the means, and names plots that exist."""
     text = document(result)
-    assert "off | 4.0 | 4.0 |" in text
-    assert ["off", "0.8", "lookup", "1", "0", *["4.00"] * 5] in list(csv_rows(result))
+    assert "off | 4.00 (3.90-4.20) | 4.00 (3.90-4.20) |" in text
+    assert ["off", "0.8", "lookup", "3", "0", "4.00", "3.90", *["4.20"] * 3] in list(
+        csv_rows(result)
+    )
     pytest.importorskip("matplotlib")
     names = [path.name for path in draw(result, tmp_path)]
     assert {name for name in names if name.endswith(".svg")} == {
@@ -180,7 +201,7 @@ def test_the_reports_command_repeats_the_sweep(
 def test_each_client_has_its_own_mean_latencies(result: ParameterSweepResult) -> None:
     """Only client 0 sent requests, and it read no order back."""
     text = document(result)
-    assert "| 0 | 2.0 | 4.0 | 40.0 | 40.0 | - | - |" in text
+    assert "| 0 | 2.5 | 4.0 | 40.0 | 40.0 | - | - |" in text
     assert "| 4 | - | - | - | - | - | - |" in text
 
 
@@ -191,11 +212,11 @@ def test_each_client_looks_up_as_often_as_asked(
     """In all turns together; a turn of none would never end."""
     turns: list[int] = []
 
-    def run(_urls: object, visits: CustomerSettings) -> CustomerReport:
-        turns.append(visits.iterations)
+    def run(_urls: object, settings: CustomerSettings) -> CustomerReport:
+        turns.append(settings.iterations)
         return report(1.0)
 
-    monkeypatch.setattr(customers, "run", run)
+    monkeypatch.setattr(fast_customers, "run", run)
     visits = CustomerSettings(iterations=iterations)
     measure(
         ParameterSweep("toys", "", visits, (0.5,), frontends=("a",), kill="none"),

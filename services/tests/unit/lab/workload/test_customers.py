@@ -13,7 +13,7 @@ from emporium.client.http_client import StoreError
 from emporium.client.responses import HttpAnswer
 from emporium.client.shops import read_answer
 from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport
-from emporium.lab.workload import customers
+from emporium.lab.workload import customers, fast_customers
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.lab.workload.latencies import LatencySummary
 from emporium.local.errors import CommandLineError
@@ -24,10 +24,15 @@ from tests.support.sampling import sampled
 VISITS = CustomerSettings(p=0.8, clients=3, iterations=20, sell_share=0.0, tries=2)
 
 
-def visit(shop: FakeShop, settings: CustomerSettings = VISITS) -> CustomerReport:
-    """The report of a visit to a fake shop."""
-    with shop.served() as url:
-        return customers.run([url], settings)
+@pytest.fixture(params=[customers, fast_customers], ids=["SDK", "fast"])
+def visit(request):
+    """A function that returns the report of a visit to a fake shop."""
+
+    def run(shop: FakeShop, settings: CustomerSettings = VISITS) -> CustomerReport:
+        with shop.served() as url:
+            return request.param.run([url], settings)
+
+    return run
 
 
 @pytest.mark.parametrize(
@@ -43,7 +48,9 @@ def visit(shop: FakeShop, settings: CustomerSettings = VISITS) -> CustomerReport
         2,
     ),
 )
-def test_customers_understand_each_edition_in_each_dialect(edition: str, dialect: str) -> None:
+def test_customers_understand_each_edition_in_each_dialect(
+    visit, edition: str, dialect: str
+) -> None:
     """They buy until little is left, and find every order as they remember it."""
     shop = FakeShop(edition, dialect)
     report = visit(shop)
@@ -56,7 +63,7 @@ def test_customers_understand_each_edition_in_each_dialect(edition: str, dialect
     assert sum(shop.stock.values()) + sum(o.quantity for o in shop.sales) == 300
 
 
-def test_customers_sell_where_they_may() -> None:
+def test_customers_sell_where_they_may(visit) -> None:
     """Half of the time, so that a bazaar isn't sold out. With a sell share of 1 the stock only
     grows; a toy store refuses such customers."""
     shop = FakeShop("stocks")
@@ -71,7 +78,9 @@ def test_customers_sell_where_they_may() -> None:
 
 
 @pytest.mark.parametrize(("bug", "noticed"), [(UNAVAILABLE, "503"), (RESET, "broken connection")])
-def test_a_failed_try_is_noticed_and_repeated_under_its_request_id(bug: str, noticed: str) -> None:
+def test_a_failed_try_is_noticed_and_repeated_under_its_request_id(
+    visit, bug: str, noticed: str
+) -> None:
     """With a second try every purchase succeeds once; with one try the run isn't good."""
     one = CustomerSettings(p=1.0, iterations=10)
     shop = FakeShop("toys", bug=bug)
@@ -84,13 +93,31 @@ def test_a_failed_try_is_noticed_and_repeated_under_its_request_id(bug: str, not
 
 
 @pytest.mark.parametrize("bug", [LOSE, CHANGE])
-def test_an_order_that_differs_is_a_mismatch(bug: str) -> None:
+def test_an_order_that_differs_is_a_mismatch(visit, bug: str) -> None:
     """Every other order is verified."""
     report = visit(FakeShop("stocks", bug=bug))
     assert not report.good
     assert report.noticed == {"mismatch": 1}
     assert report.verified == report.orders - 1 > 0
     assert "'number': 1," in report.lines()[-1]
+
+
+def test_customers_keep_to_the_given_items(visit) -> None:
+    """A store that was tested has other items too."""
+    shop = FakeShop("toys")
+    report = visit(shop, CustomerSettings(p=1.0, iterations=5, items=("Fox",)))
+    assert {order.item for order in shop.sales} == {"Fox"}
+    assert report.cpu_s > 0
+
+
+def test_fast_customers_buy_while_something_else_happens() -> None:
+    """They verify their orders afterwards, and an error there stops them."""
+    shop = FakeShop("toys")
+    with shop.served() as url:
+        report = fast_customers.run([url], VISITS, shop.traded.wait)
+        assert report.verified == report.orders > 0
+        with pytest.raises(ZeroDivisionError):
+            fast_customers.run([url], VISITS, lambda: 1 / 0)
 
 
 def test_the_command_prints_and_writes_its_figures(tmp_path: Path) -> None:

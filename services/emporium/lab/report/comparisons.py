@@ -1,0 +1,101 @@
+"""Words and plots for figures with a spread. No difference within the spread is stated."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from emporium.lab.bench.course.repeats import MIN_RUNS, Repeated
+from emporium.lab.report.document import Block, Bullets, Paragraph, Section
+
+Answers = Mapping[str, Sequence[str]]
+"""The sentences that answer each question."""
+
+LESS, MORE, RISES, FALLS = "less", "more", "rises", "falls"
+UNCLEAR: Final = "the difference is within the spread"
+TOO_FEW: Final = "there are too few runs to compare them"
+MAX_CLIENT_SHARE: Final = 0.2
+"""A client whose CPU time exceeds this fraction of a hit's latency hides the cache's effect."""
+CLIENT_TOO_SLOW: Final = "That is over a fifth, so the client hides part of the cache's effect."
+SPREAD: Final = f"""Parentheses and error bars show the spread, which is the range over the runs. A
+    difference is stated only if two ranges of at least {MIN_RUNS} runs do not overlap."""
+
+
+def ms(latency: Repeated) -> str:
+    """A latency with its spread, and with fewer decimals the longer it is."""
+    return latency.text(" ms", digits_for(latency))
+
+
+def digits_for(latency: Repeated) -> int:
+    """The decimals that give a latency in ms about three significant digits."""
+    return sum(latency.mean < limit for limit in (10, 100)) if latency else 0
+
+
+def versus(own: Repeated, other: Repeated, where: str) -> str:
+    """Compare two latencies: "OWN, compared with OTHER `where`: 1.00 ms (50%) less"."""
+    both = f"{ms(own)}, compared with {ms(other)} {where}"
+    if not (sign := own.compare(other)):
+        return f"{both}: {_unclear(own, other)}"
+    gap = abs(own.mean - other.mean)
+    return f"{both}: {ms(Repeated((gap,)))} ({gap / other.mean:.0%}) {MORE if sign > 0 else LESS}"
+
+
+def trend(subject: str, series: Mapping[str, Repeated], unit: str = " ms") -> str:
+    """A sentence on how a figure changes from the first to the last of its settings, which are
+    phrases such as "with 1 client". Settings without a value are ignored."""
+    places = [place for place, figure in series.items() if figure]
+    if not places:
+        return ""
+    first, last = series[places[0]], series[places[-1]]
+    begin, end = (
+        f"{ms(series[place]) if unit == ' ms' else series[place].text(unit, 0)} {place}"
+        for place in (places[0], places[-1])
+    )
+    if len(places) == 1:
+        return f"{subject} is {begin}."
+    if sign := last.compare(first):
+        return f"{subject} {RISES if sign > 0 else FALLS} from {begin} to {end}."
+    return f"{subject} is {begin} and {end}: {_unclear(first, last)}."
+
+
+def _unclear(*figures: Repeated) -> str:
+    return TOO_FEW if any(len(each.values) < MIN_RUNS for each in figures) else UNCLEAR
+
+
+def client_cost(cpu_ms: float, hit_ms: float | None) -> Paragraph:
+    """Relate the client's CPU time per request to the latency of a cache hit, if there was one."""
+    text = f"The client itself used {cpu_ms:.3f} ms of CPU time per request"
+    if hit_ms is None:
+        return Paragraph(f"{text}.")
+    share = cpu_ms / hit_ms
+    warning = CLIENT_TOO_SLOW if share >= MAX_CLIENT_SHARE else ""
+    return Paragraph(f"{text}, {share:.0%} of a cache hit's latency ({hit_ms:.2f} ms). {warning}")
+
+
+def sections(answers: Answers) -> list[Section]:
+    """A section for each question."""
+
+    def body(sentences: Sequence[str]) -> Block:
+        return Bullets(sentences) if len(sentences) > 1 else Paragraph(sentences[0])
+
+    return [Section(question, [body(sentences)]) for question, sentences in answers.items()]
+
+
+def without_gaps(answers: Answers) -> dict[str, list[str]]:
+    """Drop the empty sentences, and the questions that have no other."""
+    return {key: list(filter(None, texts)) for key, texts in answers.items() if any(texts)}
+
+
+def error_bars(figures: Sequence[Repeated]) -> list[list[float]]:
+    """The distances from each mean to the ends of its range, for matplotlib's `yerr`."""
+    return [
+        [max(0.0, each.mean - min(each.values)) for each in figures],
+        [max(0.0, max(each.values) - each.mean) for each in figures],
+    ]
+
+
+def draw_series[X: float](axis: Any, series: Mapping[X, Repeated], colour: str, label: str) -> None:
+    """Draw a line through the means, with error bars. `series` is keyed by the position."""
+    shown = {position: figure for position, figure in series.items() if figure}
+    means = [figure.mean for figure in shown.values()]
+    errors = error_bars(list(shown.values()))
+    style = {"marker": "o", "markersize": 4, "capsize": 3, "elinewidth": 1}
+    axis.errorbar(list(shown), means, errors, color=colour, label=label, **style)

@@ -1,0 +1,111 @@
+"""Answers the evaluation questions of the course designs 002 to 004 from a sweep's figures."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from emporium.client.shops import shop_of
+from emporium.core.ops.terminal import plural
+from emporium.lab.bench.course.cost_by_tier import OFF
+from emporium.lab.bench.course.parameter_sweep import MeasuredPoint, ParameterSweepResult
+from emporium.lab.bench.course.repeats import Repeated
+from emporium.lab.report.comparisons import ms, trend, versus, without_gaps
+from emporium.lab.report.customers import KINDS, LOOKUP, ORDER, PURCHASE, CustomerReport
+
+LOAD: Final = "How do latency and throughput change with p?"
+CACHING: Final = "How much does caching help?"
+NOTICED: Final = "Can the clients notice the failures?"
+SAME: Final = "Do all order replicas end with the same database file?"
+
+
+def kind_names(edition: str) -> dict[str, str]:
+    """The name of each type of request. Where customers also sell, a purchase is a trade."""
+    purchase = "trade" if shop_of(edition).side else PURCHASE
+    return {LOOKUP: LOOKUP, PURCHASE: purchase, ORDER: "order query"}
+
+
+def answers(result: ParameterSweepResult) -> dict[str, list[str]]:
+    """The sentences that answer each question that `result` has figures for."""
+    return without_gaps(
+        {
+            LOAD: list(_load(result)),
+            CACHING: list(_caching(result)),
+            NOTICED: _noticed(result, result.during_kills) if result.during_kills else [],
+            SAME: [_same(result)] if result.replicas else [],
+        }
+    )
+
+
+def _at(point: MeasuredPoint) -> str:
+    return f"at p = {point.p:.0%}"
+
+
+def _load(result: ParameterSweepResult) -> Iterator[str]:
+    for cache, points in result.by_cache.items():
+        for kind, name in kind_names(result.asked.edition).items():
+            series = {_at(each): each.latency(kind) for each in points}
+            yield trend(f"With cache {cache}, {name} latency", series)
+        series = {_at(each): each.throughput for each in points}
+        yield trend(f"With cache {cache}, throughput", series, " requests/s")
+
+
+def _caching(result: ParameterSweepResult) -> Iterator[str]:
+    plain = result.by_cache.get(OFF)
+    for cache, points in result.by_cache.items():
+        if plain and cache != OFF:
+            yield from _one_cache(list(zip(points, plain, strict=True)), result.asked.edition)
+
+
+def _one_cache(pairs: Sequence[tuple[MeasuredPoint, MeasuredPoint]], edition: str) -> Iterator[str]:
+    """Each pair has a point with the cache, and the same point without it."""
+
+    def compared(own: MeasuredPoint, plain: MeasuredPoint, kind: str) -> str:
+        return versus(own.latency(kind), plain.latency(kind), "without it")
+
+    for own, plain in pairs:
+        yield (
+            f"At p = {own.p:.0%}, cache {own.cache} serves {own.report.cached_share(LOOKUP):.0%} of"
+            f" the lookups. They take {compared(own, plain, LOOKUP)}."
+        )
+    if any(own.latency(LOOKUP).compare(plain.latency(LOOKUP)) for own, plain in pairs):
+        savings = {_at(own): _saving(own, plain) for own, plain in pairs}
+        yield trend("The share of lookup latency that the cache saves", savings, "%")
+    own, plain = pairs[-1]
+    for kind in KINDS[1:]:
+        if own.latency(kind) and plain.latency(kind):
+            name, comparison = kind_names(edition)[kind], compared(own, plain, kind)
+            yield f"At p = {own.p:.0%}, {name} latency with the cache is {comparison}."
+
+
+def _saving(own: MeasuredPoint, plain: MeasuredPoint) -> Repeated:
+    """In percent, run by run."""
+    runs = zip(own.latency(LOOKUP).values, plain.latency(LOOKUP).values, strict=False)
+    return Repeated.of(100 * (1 - cached / uncached) for cached, uncached in runs)
+
+
+def slowest_during(result: ParameterSweepResult, *, led: bool) -> Repeated:
+    """The longest latency during each kill of a leader, or of a follower."""
+    return Repeated.of(result.slowest_ms(kill) for kill in result.kills if kill.led == led)
+
+
+def _noticed(result: ParameterSweepResult, report: CustomerReport) -> list[str]:
+    led = sum(kill.led for kill in result.kills)
+    noticed = ", ".join(f"{times} x {kind}" for kind, times in report.noticed.items())
+    errors = (
+        f"{f'Yes: {noticed}' if noticed else 'Not as errors'}. During"
+        f" {plural(len(result.kills), 'order replica kill')} ({led} of the leader),"
+        f" {report.failed} of {plural(len(report.requests), 'request')} failed with"
+        f" {plural(result.asked.visits.tries, 'attempt')} each. In the final check,"
+        f" {report.verified} of {report.orders} orders were correct."
+    )
+    leader, follower = (slowest_during(result, led=each) for each in (True, False))
+    if leader and follower:
+        delay = f"a leader's kill takes {versus(leader, follower, 'for a follower')}"
+    else:
+        delay = f"a {'leader' if leader else 'follower'}'s kill takes {ms(leader or follower)}"
+    return [errors, f"The slowest request during {delay}." if leader or follower else ""]
+
+
+def _same(result: ParameterSweepResult) -> str:
+    same = all(finding.passed for finding in result.replicas.values())
+    details = (f"{finding.detail} (cache {cache})" for cache, finding in result.replicas.items())
+    return f"{'Yes' if same else 'NO'}: {'; '.join(details)}."
