@@ -1,0 +1,101 @@
+"""The designs' own tests pass on their stores, and fail when the tested behavior is broken."""
+
+import argparse
+import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from emporium import Client
+from emporium.cli.designs.plan import DESIGNS
+from emporium.cli.shared.console import Console
+from emporium.cli.shared.temporary_store import design_store
+from emporium.lab.report.results import PASSED
+from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.needs import Needs
+from tests.support.repository import ROOT
+
+pytestmark = [pytest.mark.local, pytest.mark.timeout(600)]
+
+BUGS = ROOT / "services/tests/support/design_bugs"
+
+
+def store_of(design: str, output: Path):
+    """A temporary store of the design."""
+    return design_store(argparse.Namespace(like=design, cache=None, mode={}), output)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.name)
+def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
+    """Each test shows requests, and the report has no operator token."""
+    outcome = design.steps[0].run(design.name, tmp_path, Console())
+    assert outcome.passed, outcome.checks
+    text = (tmp_path / design.name / "scenarios/scenarios.json").read_text("utf-8")
+    for result in json.loads(text)["results"]:
+        lines = [line for excerpt in result["transcript"] for line in excerpt["lines"]]
+        assert any("GET /" in line or "Send request" in line for line in lines), result["name"]
+    assert "Bearer" not in text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("bug", "design", "test", "symptom"),
+    [
+        ("sells_as_buys", "stock-bazaar", "trade", "a sale increases the stock"),
+        ("lenient_quantity", "toy-store", "invalid-input", "a negative quantity is rejected"),
+        ("stale_cache", "stock-bazaar", "invalidation", "the order invalidates its item"),
+        ("stale_cache", "toy-store", "restock", "the restock invalidates the toy"),
+        ("no_restock", "toy-store", "restock", "the toy can be bought again"),
+        ("fifo_cache", "raft-toy-store", "lru-eviction", "the oldest toy stays"),
+        ("no_catch_up", "stock-bazaar", "catch-up", "order-0"),
+        ("lowest_successor", "stock-bazaar", "highest-id", "the highest remaining ID takes over"),
+        ("ignored_disk_error", "toy-store", "database-failure", "order-2 exits"),
+        ("no_majority_needed", "raft-toy-store", "no-majority", "without a majority"),
+        ("no_repair", "raft-toy-store", "log-repair", "order-2"),
+        ("no_detection", "bookstore", "catalog-restart", "the frontend detects the crash"),
+        ("no_detection", "replicated-bookstore", "backup-crash", "the frontend detects the crash"),
+        ("no_catch_up", "replicated-bookstore", "backup-recovery", "catalog-1"),
+    ],
+)
+def test_a_bug_fails_its_test(bug, design, test, symptom, tmp_path: Path, monkeypatch) -> None:
+    """The store counts as shared, as in the Job, where a failure could be blamed on others."""
+    started = tmp_path / "started"
+    monkeypatch.setenv("PYTHONPATH", str(BUGS))
+    monkeypatch.setenv("DESIGN_BUG", bug)
+    monkeypatch.setenv("STORE_STARTED", str(started))
+    monkeypatch.setattr(Needs, "unmet", lambda *_: "")  # a bug may show in the store's status
+    options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15)
+    with store_of(design, tmp_path) as cluster:
+        started.touch()
+        (result,) = runner.run(cluster, [test], tmp_path, print, options).results
+    failed = [each.name for each in result.checks + result.evidence if not each.passed]
+    assert result.verdict != PASSED
+    assert any(symptom in each for each in (*failed, result.error)), (failed, result.error)
+
+
+@pytest.mark.long
+def test_the_tests_pass_twice_beside_a_client_of_every_item(tmp_path: Path) -> None:
+    """That client also looks up and orders the tests' own items."""
+    done = threading.Event()
+
+    def shop(frontends: list[str]) -> None:
+        with Client(frontends) as client:
+            while not done.is_set():
+                for each in client.items():
+                    client.lookup(each.item)
+                    if each.item.endswith("1") and not done.wait(0.02):
+                        client.buy(each.item)
+
+    with store_of("raft-toy-store", tmp_path) as cluster, ThreadPoolExecutor() as pool:
+        shopping = pool.submit(shop, cluster.frontends())
+        try:
+            for _ in range(2):
+                report = runner.run(cluster, ["51-57"], tmp_path, print, Options(shared=True))
+                assert report.passed, report.to_text()
+        finally:
+            done.set()
+        shopping.result()

@@ -1,0 +1,104 @@
+"""With this directory on PYTHONPATH, the store has the bug that DESIGN_BUG names."""
+
+import os
+from pathlib import Path
+
+import msgspec
+
+from emporium.core.leases.holder import LeaseHolder
+from emporium.core.net.faults import FaultTable
+from emporium.core.replication.election.policies.leader import PickedLeader
+from emporium.core.replication.log.follower import Follower
+from emporium.core.replication.log.log_writer import LogWriter
+from emporium.editions.market import routes_requests
+from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.frontend.routing.picker import Picker
+from emporium.roles.frontend.routing.view import ClusterView
+from emporium.roles.order import known_orders
+
+
+def sells_as_buys():
+    """A sale is executed as a purchase."""
+    parse = routes_requests.purchase_of
+    routes_requests.purchase_of = lambda *given: msgspec.structs.replace(parse(*given), side="buy")
+
+
+def lenient_quantity():
+    """A negative quantity loses its sign."""
+    parse = routes_requests.quantity_of
+    routes_requests.quantity_of = lambda given: 1 if given.get("quantity") == -1 else parse(given)
+
+
+def stale_cache():
+    """The cache acknowledges invalidations, but keeps its entries."""
+    invalidate = LeaseHolder._invalidate
+
+    def acknowledge(self, *given):
+        kept = dict(self._copies)
+        messages = invalidate(self, *given)
+        self._copies.update(kept)
+        return messages
+
+    LeaseHolder._invalidate = acknowledge
+
+
+def no_restock():
+    """The catalog finds no item to restock."""
+    Inventory.below = lambda *_: []
+
+
+def fifo_cache():
+    """A hit does not renew an entry."""
+    get = LeaseHolder.get
+
+    def get_in_place(self, *given):
+        order, value = list(self._copies), get(self, *given)
+        for key in [each for each in order if each in self._copies]:
+            self._copies.move_to_end(key)
+        return value
+
+    LeaseHolder.get = get_in_place
+
+
+def no_catch_up():
+    """A replica that starts once the file STORE_STARTED exists ignores its leader's entries."""
+    if Path(os.environ["STORE_STARTED"]).exists():
+        Follower.on_append = lambda *_: None
+
+
+def lowest_successor():
+    """Replica 0 succeeds replica 2."""
+    PickedLeader.preference = lambda _self, replica: (2, 0, 1).index(replica)
+    Picker._pick = lambda *_: None
+
+
+def ignored_disk_error():
+    """The replica carries on after its write has failed."""
+    FaultTable.fail_disk = lambda *_: None
+
+
+def no_majority_needed():
+    """An order is confirmed before the order group has it."""
+    known_orders.answers_when_sold = lambda *_: True
+
+
+def no_repair():
+    """A follower keeps entries that conflict with the leader's."""
+    take = LogWriter.take
+
+    def take_unless_conflicting(self, entries):
+        log = self.replica.log
+        held = [each for each in entries if log.base_index < each.index <= log.last_index]
+        if all(log.entry(each.index).epoch == each.epoch for each in held):
+            take(self, entries)
+
+    LogWriter.take = take_unless_conflicting
+
+
+def no_detection():
+    """The frontend waits forever for a replica's heartbeat."""
+    create = ClusterView.__init__
+    ClusterView.__init__ = lambda self, addresses, _ms, *rest: create(self, addresses, 1e9, *rest)
+
+
+globals()[os.environ["DESIGN_BUG"]]()
