@@ -773,7 +773,7 @@ minReadySeconds: 2
 
 # @schema {pattern: "^[a-z0-9]*$"}
 # -- Response format of the edition's routes: `course` (if empty), `002` (stocks), `003` or `004`
-# (toys). See docs/teaching/presets.md
+# (toys). See docs/teaching/editions.md
 dialect: ""
 
 restock:
