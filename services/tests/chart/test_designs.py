@@ -30,6 +30,9 @@ def test_a_values_file_equals_its_preset(name, tmp_path):
         assert pod[f"EMPORIUM_{field.upper()}"] == str(getattr(local, field)), field
     assert pod.get("EMPORIUM_DIALECT", "course") == local.dialect
 
+    order = chart.environment(chart.containers(documents)["order"], "order-0")
+    assert order["EMPORIUM_ORDER_ACKNOWLEDGE"] == preset.get("EMPORIUM_ORDER_ACKNOWLEDGE", "sold")
+
     items = find_edition(local.edition).items
     for config in chart.of_kind(documents, "ConfigMap"):
         if config["metadata"]["name"].endswith("-items"):

@@ -73,7 +73,7 @@ DESIGNS: Final = (
             _tests(*_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"),
             _sweep(iterations=20, store_delay_ms=200),
         ],
-        ["The creation of a missing toys_db.csv or orders.csv: the replicas keep journals."],
+        [],
         [_ORDERS_APART, _ON_EC2],
     ),
 )

@@ -10,6 +10,7 @@ from emporium.cli.designs.placement import Placement
 from emporium.cli.designs.plan import Design
 from emporium.cli.designs.sites import Site
 from emporium.cli.designs.steps import Outcome, Step
+from emporium.cli.designs.trade_offs import trade_offs
 from emporium.core.ops.terminal import plural
 from emporium.lab.report import writer
 from emporium.lab.report.document import (
@@ -80,6 +81,7 @@ class DesignsReport:
 
     def _design_section(self, design: Design) -> Section:
         blocks: list[Block] = [Paragraph(_describe(DesignLayout.of(design.name)))]
+        blocks.append(trade_offs(design.name))
         for step in design.steps:
             outcome = self._outcomes.get((design.name, step.title), Outcome([]))
             title = (f"{step.title}: ", self._verdict(design, step))

@@ -138,5 +138,5 @@ def add_messages(routes: Blueprint) -> None:
     def explain(message: str) -> Response:
         raise errors.NotFound(
             f"{message} is an internal message between replicas, not a route;"
-            " see docs/teaching/presets.md"
+            " see docs/internals/protocols.md"
         )

@@ -10,6 +10,7 @@ import pytest
 
 from emporium import Client
 from emporium.cli.designs.plan import DESIGNS
+from emporium.cli.designs.sites import ThisMachine
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.temporary_store import design_store
 from emporium.lab.report.results import PASSED
@@ -32,7 +33,7 @@ def store_of(design: str, output: Path):
 @pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.name)
 def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
     """Each test shows requests, and the report has no operator token."""
-    outcome = design.steps[0].run(design.name, tmp_path, Console())
+    outcome = design.steps[0].run(design.name, tmp_path, Console(), ThisMachine())
     assert outcome.passed, outcome.checks
     text = (tmp_path / design.name / "scenarios/scenarios.json").read_text("utf-8")
     for result in json.loads(text)["results"]:

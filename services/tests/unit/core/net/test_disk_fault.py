@@ -80,6 +80,19 @@ def test_a_bad_disk_delay_is_rejected(value: object) -> None:
     assert table.disk_delay_ms == 5
 
 
+def test_only_an_order_replica_accepts_a_disk_failure() -> None:
+    """The failure is listed until it is cleared."""
+    for name, value in (("catalog-0", True), ("order-0", 1), ("order-0", False)):
+        table = FaultTable(name)
+        with pytest.raises(ValueError, match=r"^disk_fails:"):
+            table.set_from_json({"disk_fails": value})
+        assert not table.disk_fails
+    table.set_from_json({"disk_fails": True})
+    assert table.describe() == [{"from": "order-0", "disk_fails": True}]
+    table.clear()
+    assert not table.disk_fails
+
+
 def test_a_frontend_can_set_and_clear_the_disk_delay_of_a_replica() -> None:
     """A link rule leaves the delay in place, and the removal of the delay is reported."""
     cut = StreamFault("order-0", cut=True, delay_ms=0)
