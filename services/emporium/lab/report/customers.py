@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from emporium.client.shops import shop_of
 from emporium.core.ops.terminal import plural
 from emporium.lab.report import writer
 from emporium.lab.report.document import (
@@ -108,7 +109,7 @@ class CustomerReport:
         return [
             f"success rate: {self.success_rate:.2%} of {count} in {self.seconds:.1f} s",
             f"orders: verified {self.verified} of {self.orders}"
-            + (f"; {plural(refused, 'purchase')} rejected" if refused else ""),
+            + (f"; {plural(refused, 'request')} rejected" if refused else ""),
             f"failures noticed: {noticed or 'none'}",
             *self.mismatches[:SHOWN],
         ]
@@ -132,11 +133,18 @@ LATENCY_HEAD = ("request", "count", "failed", "mean ms", "p50", "p95", "p99", "m
 REQUEST_HEAD = ("customer", "request", "began_s", "latency_ms", "status", "noticed")
 
 
-def latency_rows(latencies: Mapping[str, LatencySummary]) -> list[list[str]]:
+def purchase_name(edition: str) -> str:
+    """The name of an order request in a report. Where customers also sell, it is a trade."""
+    return "trade" if shop_of(edition).side else PURCHASE
+
+
+def latency_rows(
+    latencies: Mapping[str, LatencySummary], purchase: str = PURCHASE
+) -> list[list[str]]:
     """Return a table row for each request type, with the columns in `LATENCY_HEAD`."""
     return [
         [
-            kind,
+            purchase if kind == PURCHASE else kind,
             str(found.count),
             str(found.failed),
             *(
@@ -160,9 +168,9 @@ def request_row(request: CustomerRequest) -> list[str]:
     ]
 
 
-def summary(report: CustomerReport) -> list[Block]:
+def summary(edition: str, report: CustomerReport) -> list[Block]:
     """Return the report blocks for one run: its latency table, followed by its summary lines."""
-    table = DataTable(LATENCY_HEAD, latency_rows(report.latencies()))
+    table = DataTable(LATENCY_HEAD, latency_rows(report.latencies(), purchase_name(edition)))
     return [table, *map(Paragraph, report.lines())]
 
 
@@ -172,7 +180,7 @@ def document(edition: str, reports: Mapping[float, CustomerReport]) -> str:
     rows = [
         [f"{p:.0%}", *row]
         for p, report in reports.items()
-        for row in latency_rows(report.latencies())
+        for row in latency_rows(report.latencies(), purchase_name(edition))
     ]
     blocks: list[Block] = [
         DataTable(["p", *LATENCY_HEAD], rows),

@@ -3,13 +3,19 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from emporium.client.shops import shop_of
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench.course.cost_by_tier import OFF
 from emporium.lab.bench.course.parameter_sweep import MeasuredPoint, ParameterSweepResult
 from emporium.lab.bench.course.repeats import Repeated
 from emporium.lab.report.comparisons import ms, trend, versus, without_gaps
-from emporium.lab.report.customers import KINDS, LOOKUP, ORDER, PURCHASE, CustomerReport
+from emporium.lab.report.customers import (
+    KINDS,
+    LOOKUP,
+    ORDER,
+    PURCHASE,
+    CustomerReport,
+    purchase_name,
+)
 
 LOAD: Final = "How do latency and throughput change with p?"
 CACHING: Final = "How much does caching help?"
@@ -18,9 +24,8 @@ SAME: Final = "Do all order replicas end with the same database file?"
 
 
 def kind_names(edition: str) -> dict[str, str]:
-    """The name of each type of request. Where customers also sell, a purchase is a trade."""
-    purchase = "trade" if shop_of(edition).side else PURCHASE
-    return {LOOKUP: LOOKUP, PURCHASE: purchase, ORDER: "order query"}
+    """The name of each type of request."""
+    return {LOOKUP: LOOKUP, PURCHASE: purchase_name(edition), ORDER: "order query"}
 
 
 def answers(result: ParameterSweepResult) -> dict[str, list[str]]:

@@ -1,7 +1,7 @@
 """`python -m emporium.lab.scenarios.job`: runs scenarios from a pod in the store's namespace.
 
 It waits until the store is healthy, runs the scenarios, which delete pods, and checks the state of
-the store and the history of all clients. It prints each step as a line and at the end the report
+the store and the history of its clients. It prints each step as a line and at the end the report
 between two marker lines; the files go to the report directory. The exit code is the verdict. Faults
 that a pod may not inject are delegated to a fault agent, a program outside the cluster, if there is
 one (`--fault-agent`; see `lab/cluster/fault_injection.py`). Without names, it runs the scenarios

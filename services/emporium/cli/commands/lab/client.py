@@ -80,7 +80,7 @@ def run_client(arguments: argparse.Namespace, console: Console) -> int:
             )
     except StoreError as error:
         raise LocalError(str(error)) from None
-    writer.show(console, *summary(report))
+    writer.show(console, *summary(edition, report))
     if arguments.json:
         writer.write_json(Path(arguments.json), report.figures())
     if arguments.csv:

@@ -42,6 +42,14 @@ def test_each_probability_has_its_report(
     assert figures[0]["orders"] == 0 < figures[1]["orders"] == figures[1]["verified"]
 
 
+@pytest.mark.parametrize(("edition", "sells"), [("stocks", True), ("toys", False)])
+def test_sales_are_not_called_purchases(edition, sells, tmp_path: Path, monkeypatch) -> None:
+    """A bazaar's customers also sell."""
+    words = ("sweep", "--p", "0.8", "--iterations", "5", "--output", str(tmp_path))
+    assert run(FakeShop(edition), monkeypatch, *words) == 0
+    assert ("purchase" in (tmp_path / "customers.md").read_text("utf-8")) != sells
+
+
 def test_a_lost_order_fails_the_job(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The exit code is the verdict."""
     words = ("client", "--p", "1", "--iterations", "5", "--output", str(tmp_path))
