@@ -26,7 +26,8 @@ th, td { text-align: left; padding: .25rem .75rem; } th { font-weight: 500; colo
 tr + tr td { border-top: 1px solid var(--line); } td.n, th.n { text-align: right; }
 a { color: inherit; } ul { list-style: none; margin: .5rem 0; padding: 0; }
 li { padding-left: 1.4rem; text-indent: -1.4rem; } li pre { text-indent: 0; }
-pre { white-space: pre-wrap; overflow-wrap: anywhere; margin: .25rem 0; }
+pre { white-space: pre-wrap; overflow-wrap: anywhere; margin: .25rem 0 .5rem; font-size: 13px;
+  padding: .375rem .625rem; border-radius: .25rem; background: var(--paper); }
 summary { cursor: pointer; color: var(--soft); }
 svg { display: block; width: 100%; height: auto; margin: .5rem 0; font-size: 11px; }
 svg text { fill: var(--soft); } .grid { stroke: var(--line); } .alive { stroke: var(--soft); }
