@@ -2,7 +2,7 @@
 so that a changed response fails a test."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 BAZAAR, RAFT_TOYS, TOYS = "002", "003", "004"
@@ -13,7 +13,6 @@ class Formats:
     """A design's requests and responses. A parser may raise LookupError, TypeError and
     ValueError."""
 
-    noun: str  # an item, in the activity log
     item: str  # the prefix of the tests' item names
     lookup: str  # the paths, without the final name or number
     order: str
@@ -25,13 +24,19 @@ class Formats:
     order_in: Callable[[Any], tuple[str, int, str]]  # name, quantity and side
 
 
-def _toy_order(name: str, quantity: int, _side: str) -> dict[str, Any]:
-    return {"name": name, "quantity": quantity}
-
-
+_TOYS: Final = Formats(
+    item="TestToy",
+    lookup="/products/",
+    order="/orders/",
+    invalidate=("POST", "/invalidate/"),
+    rejected=200,
+    order_body=lambda name, quantity, _side: {"name": name, "quantity": quantity},
+    stock_in=lambda body: body["quantity"],
+    number_in=int,
+    order_in=lambda body: (body["name"], body["quantity"], "buy"),
+)
 FORMATS: Final = {
     BAZAAR: Formats(
-        noun="stock",
         item="TestStock",
         lookup="/stocks?stock_name=",
         order="/orders?order_no=",
@@ -50,28 +55,11 @@ FORMATS: Final = {
             body["data"]["trade_type"].lower(),
         ),
     ),
-    RAFT_TOYS: Formats(
-        noun="product",
-        item="TestToy",
-        lookup="/products/",
-        order="/orders/",
-        invalidate=("POST", "/invalidate/"),
-        rejected=200,
-        order_body=_toy_order,
+    TOYS: _TOYS,
+    RAFT_TOYS: replace(
+        _TOYS,
         stock_in=lambda body: body["data"]["stock"],
         number_in=lambda body: body["data"]["order_number"],
-        order_in=lambda body: (body["data"]["name"], body["data"]["quantity"], "buy"),
-    ),
-    TOYS: Formats(
-        noun="product",
-        item="TestToy",
-        lookup="/products/",
-        order="/orders/",
-        invalidate=("POST", "/invalidate/"),
-        rejected=200,
-        order_body=_toy_order,
-        stock_in=lambda body: body["quantity"],
-        number_in=int,
-        order_in=lambda body: (body["name"], body["quantity"], "buy"),
+        order_in=lambda body: _TOYS.order_in(body["data"]),
     ),
 }

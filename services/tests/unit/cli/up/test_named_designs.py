@@ -62,6 +62,14 @@ def test_a_named_design_stays_with_its_data(name, tmp_path):
     assert requested(tmp_path).plan == requested(tmp_path, "--like", name).plan == first.plan
 
 
+def test_a_raft_toy_store_in_mode_raft_keeps_that_mode(tmp_path):
+    """Earlier releases created it in that mode, which a group cannot change."""
+    folder = StoreFolder(tmp_path)
+    record_store(folder, requested(tmp_path, "--like=raft-toy-store", "--mode=order=raft"))
+    (folder.replica("catalog-0") / "journal").mkdir(parents=True)
+    assert requested(tmp_path, "--like=raft-toy-store").plan.modes()["order"] == "raft"
+
+
 @pytest.mark.parametrize(("number", "name"), [("001", "bookstore"), ("003", "raft-toy-store")])
 def test_a_name_rejects_the_different_store_of_its_number(number, name, tmp_path):
     """The data has another stock or majority rule than the name stands for."""
