@@ -46,13 +46,15 @@ HOST_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
 
 ##@ Start here
 
-COMMON_TARGETS := demo up designs shop site scenarios bench check test e2e kind-up images-load install help-all
+COMMON_TARGETS := demo up designs test install test-job e2e help-all
 
 .PHONY: help
 help: ## List the common targets
 	@awk 'BEGIN { FS = ":.*## "; print "Usage: make TARGET [NAME=value ...]\n" } { text[$$1] = $$2 } \
 	  END { count = split("$(COMMON_TARGETS)", names, " "); \
 	    for (i = 1; i <= count; i++) printf "  %-12s %s\n", names[i], text[names[i]] }' $(MAKEFILE_LIST)
+	@printf '\nDeploy on AWS, which is billed (read docs/operating/aws.md first):\n  %s\n' \
+	  'cd terraform && terraform init && terraform apply'
 
 .PHONY: help-all
 help-all: ## List all targets, including those for AWS, images and releases

@@ -31,11 +31,11 @@ images-load: ## Build the images and load them into a local cluster, for `helm i
 	@$(INSTALLER) --load-only $(INSTALL_OPTIONS)
 
 .PHONY: install
-install: ## Build and install or upgrade a store on the current context (REGISTRY=HOST/PATH NAMESPACE=shop RELEASE=shop ARGS="-f values.yaml")
+install: ## Install or upgrade a store on Kubernetes (REGISTRY=HOST/PATH ARGS="-f values.yaml")
 	@$(INSTALLER) $(INSTALL_OPTIONS)
 
 .PHONY: test-job
-test-job: ## Run the chart's test Job, which deletes pods of the installed store (NAMESPACE=shop RELEASE=shop NAMES="1-8")
+test-job: ## Test the installed store by deleting pods under load (NAMESPACE=shop NAMES="1-8")
 	@$(INSTALLER) --context="$(CONTEXT)" --test-job="$(NAMES)"
 
 .PHONY: kind-tools

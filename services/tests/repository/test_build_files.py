@@ -77,15 +77,16 @@ def test_every_make_target_explains_itself() -> None:
 
 
 def test_the_short_help_is_part_of_the_full_help() -> None:
-    """Each common target exists, and has its description."""
+    """It has the README's commands, and each target exists and has its description."""
     short, full = (
-        {
-            tuple(line.split())
-            for line in subprocess.check_output(["make", "-s", target], cwd=ROOT).splitlines()
-        }
+        subprocess.check_output(["make", "-s", target], cwd=ROOT, text=True)
         for target in ("help", "help-all")
     )
-    assert short < full
+    _, targets, aws = short.split("\n\n")
+    listed = {tuple(line.split()) for line in targets.splitlines()}
+    assert listed < {tuple(line.split()) for line in full.splitlines()}
+    assert {"install", "test-job", "e2e"} < {words[0] for words in listed}
+    assert "terraform apply" in aws
 
 
 def test_shell_scripts_stop_at_the_first_error() -> None:
