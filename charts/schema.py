@@ -45,7 +45,7 @@ optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.pur
   tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs, archive, restore,
   httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private,
-  monitoring.traces]
+  monitoring.traces, image.contentTags]
 # Keys without an effect, which the stored values of earlier releases have:
 retired: {monitoring: deprecatedMetrics, monitoring.prometheusRule: legacyAlertNames}
 properties:

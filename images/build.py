@@ -116,15 +116,15 @@ def write_sboms(roles: Sequence[str], source: Source) -> None:
 def push(
     roles: Sequence[str], source: Source, registry: str, platforms: Sequence[str] = ()
 ) -> None:
-    """Build images and push them to REGISTRY/ROLE:VERSION, by default for all PLATFORMS. Raises
+    """Build images and push them to REGISTRY/ROLE:TAG, by default for all PLATFORMS. Raises
     ToolError."""
-    targets = {role: f"{registry}/{role}:{source.version}" for role in roles}
+    targets = {name: role for role in roles for name in source.pushed_names(registry, role)}
     if docker.answers():
         pushed = platforms or PLATFORMS
         docker.publish(roles, source, registry, pushed)
     else:
         pushed = _push_with_buildah(targets, source, platforms)
-    print(*targets.values(), sep="\n", flush=True)
+    print(*targets, sep="\n", flush=True)
     print(f"Pushed for {' and '.join(pushed)}", file=sys.stderr)
     for platform in set(platforms or PLATFORMS) - set(pushed):
         print(
@@ -149,10 +149,10 @@ def _push_with_buildah(
                 raise
             print(f"images: {error}", file=sys.stderr)
         else:
-            for role, target in targets.items():
+            for target, role in targets.items():
                 buildah.publish(role, source, target, platforms or PLATFORMS, bases)
             return platforms or PLATFORMS
-    for role, target in targets.items():
+    for target, role in targets.items():
         buildah.push(buildah.build([role], source)[source.reference(role)], target)
     return native
 

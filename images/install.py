@@ -30,8 +30,10 @@ from emporium_images._install.target import (  # noqa: E402
 from emporium_images.source import (  # noqa: E402
     REGISTRY,
     ROLES,
+    USES,
     Source,
     content_tag,
+    content_tags,
     read_source,
     scratch_directory,
 )
@@ -56,10 +58,10 @@ def _install(
         raise ToolError(f"cannot load images for {' and '.join(platforms)}", loaders.USE_REGISTRY)
     if not platforms:
         print("No nodes are visible. To choose the images' platforms, set PLATFORMS.", flush=True)
-    source = read_source(content_tag(platforms))
+    source = replace(read_source(content_tag(platforms)), content_tags=content_tags(platforms))
 
     def checked_plan() -> helm.Plan:
-        plan = helm.plan(target, registry or REGISTRY, source.version, options)
+        plan = helm.plan(target, registry or REGISTRY, source, options)
         preflight.check(target, plan.manifest, nodes, local=loader is not None)
         return plan
 
@@ -119,7 +121,7 @@ def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[
 
 
 def _nodes_are_current(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> bool:
-    """Whether every node has the images under both tags. The builder's IDs decide, because the tag
+    """Whether every node has the images under each tag. The builder's IDs decide, because the tag
     does not cover the labels, or new content under the name of the base image."""
     roles = {name: role for role in ROLES for name in source.references(role)}
     loaded = runtimes.common_images(loader.runtimes, list(roles))
@@ -132,14 +134,18 @@ def _nodes_are_current(loader: loaders.Loader, source: Source, platforms: Sequen
 def _build_and_push(
     target: Target, registry: str, source: Source, platforms: Sequence[str]
 ) -> None:
-    pods = Rollout(target).pods_with(registry, source.version)
-    if any(pod.ready for pod in pods) and not any(pod.failure for pod in pods):
+    """Push the images that the release does not have yet, or all if a pod cannot run."""
+    installed = helm.installed_tags(target, registry)
+    new = {use: tag for use, tag in source.content_tags.items() if installed.get(use) != tag}
+    tags = new or (source.content_tags if Rollout(target).has_failures() else {})
+    if not tags:
         print("The store already runs these images.", flush=True)
         return
+    roles = [role for role in ROLES if role in map(USES.get, tags)]
     try:
-        build.push(ROLES, source, registry, platforms)
+        build.push(roles, replace(source, content_tags=tags), registry, platforms)
     except ToolError as error:
-        if not pods:
+        if new:
             raise
         # A registry with immutable tags rejects a second push.
         print(f"WARNING: using the images that an earlier run pushed: {error}", file=sys.stderr)

@@ -20,11 +20,11 @@ locals {
   published = regex("^(?P<host>[^/]*)/?(?P<prefix>.*)$", var.image_registry)
   image_tag = local.build_images ? one(module.images[*].tag) : var.image_tag
   image_values = yamlencode({
-    image = {
+    image = merge({
       registry   = var.image_registry == "" ? module.registry.host : local.published.host
       repository = var.image_registry == "" ? module.registry.prefix : coalesce(local.published.prefix, "emporium")
       tag        = local.image_tag
-    }
+    }, [for images in module.images : { contentTags = images.content_tags }]...)
     # When the architecture changes, this moves the pods one at a time to the new node groups,
     # before Terraform deletes the old groups.
     nodeSelector = { "kubernetes.io/arch" = var.architecture }

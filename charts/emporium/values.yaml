@@ -23,6 +23,16 @@ image:
     catalog: ""
     order: ""
     client: ""
+  # -- Set by `make install` and Terraform, so that only changed roles restart. These tags replace
+  # `image.tag` while it equals `base`
+  contentTags:
+    base: ""
+    frontend: ""
+    cache: ""
+    catalog: ""
+    order: ""
+    client: ""
+    archive: ""
   # -- Per-role digests (`sha256:…`), which override tags
   digests:
     frontend: ""
@@ -119,7 +129,7 @@ frontend:
     # -- Create a HorizontalPodAutoscaler; requires metrics-server
     enabled: false
     # @schema {minimum: 1, maximum: 100}
-    # -- Maximum number of frontends
+    # -- Maximum number of frontends. Even without an autoscaler, scaling up to it restarts no pod
     maxReplicas: 6
     # -- Target average CPU usage. A frontend can use little more than one core
     cpu: 600m

@@ -13,11 +13,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from emporium_images.source import _COPIED, DOCKERFILE
+from emporium_images.source import _COPIED, DOCKERFILE, USED_IMAGE
 from emporium_tools.cache import cache_folder, key_of
 
 REPOSITORY: Final = "localhost/emporium-stage"
-USED_IMAGE: Final = re.compile(r"(?m)(^FROM (?:--\S+ )*|^COPY --from=)(\S+)")
 KEPT: Final = 100
 """The stages that a clean-up keeps, which is about five builds. It begins at twice this number."""
 

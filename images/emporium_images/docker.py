@@ -39,9 +39,9 @@ def build(roles: Sequence[str], source: Source, target: Path, platform: str = ""
     """Build images for one platform and save them in one archive. Returns their IDs."""
     names = [name for role in roles for name in source.references(role)]
     ids = _build_images(roles, source, platform, reuse=False)
-    if source.second_tag:
-        for role in roles:
-            run(["docker", "tag", *source.references(role)], ASK_S)
+    for built, *aliases in map(source.references, roles):
+        for alias in aliases:
+            run(["docker", "tag", built, alias], ASK_S)
     run(["docker", "save", "--output", target, *names], BUILD_S)
     return {name: ids[role] for role in roles for name in source.references(role)}
 
@@ -84,10 +84,15 @@ def _fixed_base(context: Path) -> str:
 def publish(roles: Sequence[str], source: Source, registry: str, platforms: Sequence[str]) -> None:
     """Build and push images. Multi-platform images get attestations."""
     variables = {"REGISTRY": registry, "PLATFORMS": ",".join(platforms)}
+    tags = [
+        f"--set={role}.tags={name}"
+        for role in roles
+        for name in source.pushed_names(registry, role)
+    ]
     with contextlib.ExitStack() as stack:
         if len(platforms) > 1:
             variables |= stack.enter_context(_attesting_builder())
-        _bake(stack.enter_context(_staged(source)), source, "--push", *roles, **variables)
+        _bake(stack.enter_context(_staged(source)), source, "--push", *tags, *roles, **variables)
 
 
 def write_sboms(roles: Sequence[str], source: Source, directory: Path) -> None:

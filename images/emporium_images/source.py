@@ -11,9 +11,9 @@ import shutil
 import tempfile
 import time
 import tomllib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +24,11 @@ from emporium_tools.programs import run
 
 ROOT: Final = Path(__file__).resolve().parents[2]
 ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
+USES: Final = {**{role: role for role in ROLES}, "archive": "client"}
+"""The role whose image each kind of container runs. The archivers and the catalog's init container
+run the client's image under a tag of their own, which ignores `_NOT_ARCHIVE`. Otherwise a change to
+the order role would restart the catalog."""
+_NOT_ARCHIVE: Final = ("services/emporium/lab/", "services/emporium/roles/order/")
 PLATFORMS: Final = ("linux/amd64", "linux/arm64")
 DOCKERFILE: Final = Path("images/Dockerfile")
 NEEDED: Final = ("services/emporium", "requirements", "images", "LICENSE", "pyproject.toml")
@@ -43,6 +48,7 @@ REGISTRY: Final = "localhost/emporium"
 LABEL: Final = "org.opencontainers.image."
 _COPIED: Final = re.compile(r"(?m)^COPY (?!--from)(?:--\S+ )*(.+) \S+$")
 """The sources of a step that copies from the context."""
+USED_IMAGE: Final = re.compile(r"(?m)(^FROM (?:--\S+ )*|^COPY --from=)(\S+)")
 TAG: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
 
 
@@ -61,6 +67,8 @@ class Source:
     """Build from a copy whose newest message version is one higher: `next_version`."""
     second_tag: str = ""
     """Another tag under which an archive has the same images."""
+    content_tags: Mapping[str, str] = field(default_factory=dict)
+    """Tags by USES. An archive has them too, and a push uses them instead of the version."""
 
     @property
     def created(self) -> str:
@@ -84,7 +92,15 @@ class Source:
 
     def references(self, role: str) -> list[str]:
         """The names of a role's image in an archive."""
-        return [f"{REGISTRY}/{role}:{tag}" for tag in (self.version, self.second_tag) if tag]
+        tags = (self.version, self.second_tag, *self._own_tags(role))
+        return [f"{REGISTRY}/{role}:{tag}" for tag in dict.fromkeys(tags) if tag]
+
+    def pushed_names(self, registry: str, role: str) -> list[str]:
+        """The names of a role's image in a registry."""
+        return [f"{registry}/{role}:{tag}" for tag in self._own_tags(role) or [self.version]]
+
+    def _own_tags(self, role: str) -> list[str]:
+        return [tag for use, tag in self.content_tags.items() if USES[use] == role]
 
 
 def requirements(role: str) -> Path:
@@ -114,13 +130,44 @@ def read_source(tag: str = "", *, next_message_version: bool = False) -> Source:
 
 def content_tag(platforms: Sequence[str]) -> str:
     """The version and a hash of the images' inputs, whether committed or not. Raises ToolError."""
-    copied = tuple(" ".join(_COPIED.findall((ROOT / DOCKERFILE).read_text("utf-8"))).split())
-    names = [*_RECIPES, *(name for name in _names() if name.startswith(copied))]
-    contents = [(ROOT / name).read_bytes() for name in names]
+    return _tag_of(_copied_by(ROLES, _names()), _build_key(platforms), read_source().version)
+
+
+def content_tags(platforms: Sequence[str]) -> dict[str, str]:
+    """For each of USES, a tag like `content_tag` that covers only its own inputs. Raises
+    ToolError."""
+    key, version = _build_key(platforms), read_source().version
+    return {use: _tag_of(files, key, version) for use, files in content_inputs().items()}
+
+
+def content_inputs() -> dict[str, list[str]]:
+    """For each of USES, the files whose change replaces its pods. Raises ToolError."""
+    names = _names()
+    inputs = {use: _copied_by([role], names) for use, role in USES.items()}
+    inputs["archive"] = [name for name in inputs["archive"] if not name.startswith(_NOT_ARCHIVE)]
+    return inputs
+
+
+def _build_key(platforms: Sequence[str]) -> str:
     # With the ID, a base image that was rebuilt under its name replaces the pods too.
     base = os.environ.get("BASE_IMAGE", "")
-    key = key_of(base, base and docker_image_id(base), *platforms, *names, *contents)
-    return f"{read_source().version}-{key}"
+    return key_of(base, base and docker_image_id(base), *platforms)
+
+
+def _tag_of(files: Sequence[str], build_key: str, version: str) -> str:
+    names = [*_RECIPES, *files]
+    return f"{version}-{key_of(build_key, *names, *((ROOT / name).read_bytes() for name in names))}"
+
+
+def _copied_by(targets: Sequence[str], names: Sequence[str]) -> list[str]:
+    """Those of `names` that the Dockerfile's `targets` copy, directly or through other stages."""
+    _, *parts = re.split(r"(?m)^(?=FROM )", (ROOT / DOCKERFILE).read_text("utf-8"))
+    needed, sources = set(targets), list[str]()
+    for part in reversed(parts):  # a stage uses only earlier stages
+        if part.partition("\n")[0].split()[-1] in needed:
+            needed.update(used for _, used in USED_IMAGE.findall(part))
+            sources += " ".join(_COPIED.findall(part)).split()
+    return [name for name in names if name.startswith(tuple(sources))]
 
 
 def docker_image_id(name: str) -> str:

@@ -5,17 +5,20 @@ ECR and the Docker engine are fakes: a push records the build definition that Bu
 
 import json
 import os
+import re
 import shutil
 import subprocess
 
 import pytest
 
-from emporium_images.source import DOCKERFILE, ROLES, ROOT, Source, stage
+from emporium_images.source import DOCKERFILE, ROLES, ROOT, USES, Source, content_inputs, stage
 from emporium_tools import terraform
 
 MODULE = "terraform/modules/images"
 PASSWORD = "ecr-login-password"  # noqa: S105
 AWS = f"""#!/bin/sh
+[ "$2" != batch-get-image ] || {{ echo "manifest of $6 $8"; exit; }}
+[ "$2" != put-image ] || {{ echo "$6:$8 ${{10}}" >>"$HOME/tagged"; exit; }}
 [ "$2" != get-login-password ] || {{ echo {PASSWORD}; exit; }}
 case " $PUSHED " in *" ${{6#*/}} "*) exit;; esac
 echo "An error occurred (${{ECR_ERROR:-ImageNotFoundException}}) when calling DescribeImages" >&2
@@ -86,6 +89,12 @@ def test_an_interrupted_push_resumes_with_the_missing_images(root, tf):
         assert target["tags"] == [f"registry.invalid/shop/{role}:{tag}"]
         assert target["platforms"] == ["linux/arm64"]
         assert not {"attest", "args"} & set(target)
+    content = json.loads(state)["outputs"]["content_tags"]["value"]
+    assert set((root / "tagged").read_text().splitlines()) == {
+        f"shop/{role}:{content[use]} manifest of shop/{role} imageTag={tag}"
+        for use, role in USES.items()
+        if role in targets
+    }
     assert (root / "login").read_text().strip() == PASSWORD
     assert PASSWORD not in log + state
 
@@ -111,6 +120,29 @@ def test_only_image_inputs_change_the_plan(root, tf):
 
     (root / "bin" / "aws").unlink()
     assert "1 destroyed" in tf("destroy", "-auto-approve")
+
+
+def test_a_change_to_one_role_keeps_the_other_roles_tags(root, tf):
+    """The client's image contains the order role too."""
+
+    def tags():
+        tf("apply", "-auto-approve", PUSHED=" ".join(ROLES))
+        return json.loads(tf("output", "-json", "content_tags"))
+
+    before = tags()
+    (root / "services/emporium/roles/order/changed.py").touch()
+    assert {use for use, _ in tags().items() - before.items()} == {"base", "order", "client"}
+
+
+def test_no_roles_tag_ignores_code_that_its_image_has(root, tf):
+    """Terraform does not read the Dockerfile's stages."""
+    (root / MODULE / "test.tf").write_text('output "ignored" { value = local.ignored }')
+    tf("apply", "-auto-approve", PUSHED=" ".join(ROLES))
+    ignored = json.loads(tf("output", "-json", "ignored"))
+    for use, names in content_inputs().items():
+        assert not [
+            name for name in names if re.match(f"services/emporium/({ignored[use]})/", name)
+        ]
 
 
 def test_a_missing_tool_fails_the_plan(root, tf):

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium.client.http_client import Recorded
+from emporium.client.http_client import Recorded, Store
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
 from emporium_e2e.steps import report
-from emporium_e2e.workload import CHART, GONE_S, OURS, RELEASE, STORE, Shop
+from emporium_e2e.workload import CHART, GONE_S, OURS, READY_S, RELEASE, STORE, Shop
 from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
 
@@ -61,6 +61,11 @@ def expect_sale(shop: Shop) -> None:
         assert isinstance(store.buy("4"), Recorded)
 
 
+def frontends(store: Store) -> list[bool]:
+    """Whether each listed frontend is healthy."""
+    return [each["healthy"] for each in store.get("/v1/cluster")["frontends"]]
+
+
 def test_a_quota_is_named_and_its_advice_works(empty: Shop, install: Install) -> None:
     """A plain `helm install` has failed before, without creating a pod."""
     empty.kubectl.text("create", "quota", "team", "--hard=limits.cpu=4")
@@ -101,8 +106,8 @@ def test_a_missing_default_class_is_named_and_the_advice_works(
 
 
 def test_make_install(empty: Shop, clone: Path, install: Install) -> None:
-    """It repairs a failed installation, rolls the pods only for new code, and keeps the orders and
-    values."""
+    """It repairs a failed installation, replaces only the pods with new code, and keeps the orders
+    and values."""
     (clone / "items.txt").write_text(scenario_items(), "utf-8")
     with empty.evidence_of_failure():
         empty.remove_namespace()
@@ -121,9 +126,22 @@ def test_make_install(empty: Shop, clone: Path, install: Install) -> None:
 
         (clone / "services/emporium/roles/order/changed.py").write_text("print('new')\n", "utf-8")
         install()
-        assert empty.pod_uids().isdisjoint(before)
+        assert empty.pod_uids() - before == empty.pod_uids("app.kubernetes.io/component=order")
         changed = ("python3", "-m", "emporium.roles.order.changed")
         assert empty.kubectl.execute(f"{STORE}-order-0", *changed) == b"new\n"
         assert empty.orders() == orders
         values = empty.helm.values(empty.helm.revision())
         assert (values["frontend"]["replicas"], values["upgrade"]["finalize"]) == (1, False)
+
+        before = empty.pod_uids()
+        install("--set frontend.replicas=2")
+        assert empty.pod_uids() > before
+        with empty.open_store() as store:
+            wait_until("it sees both", READY_S, lambda: frontends(store) == [True] * 2)
+            install("--set frontend.replicas=1")
+            wait_until("it expects no other", READY_S, lambda: frontends(store) == [True])
+        assert empty.pod_uids() == before
+
+        empty.helm.raw("uninstall", RELEASE, "--wait")
+        notes = empty.helm.raw("install", RELEASE, str(CHART), "--dry-run=server")
+        assert b"adopts the volumes" in notes

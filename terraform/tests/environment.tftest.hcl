@@ -12,7 +12,7 @@ mock_provider "helm" {}
 
 override_module {
   target  = module.images
-  outputs = { tag = "built" }
+  outputs = { tag = "built", content_tags = { base = "built", order = "own" } }
 }
 
 override_module {

@@ -31,7 +31,7 @@ run "images_are_immutable_scanned_and_encrypted" {
   }
 
   assert {
-    condition     = alltrue([for policy in aws_ecr_lifecycle_policy.role : length(jsondecode(policy.policy).rules) == 2])
+    condition     = alltrue([for policy in aws_ecr_lifecycle_policy.role : length(jsondecode(policy.policy).rules) == 4])
     error_message = "old images go"
   }
 

@@ -16,7 +16,7 @@ provider "helm" {
 
 override_module {
   target  = module.images
-  outputs = { tag = "built" }
+  outputs = { tag = "built", content_tags = { base = "built", order = "own" } }
 }
 
 override_module {
@@ -183,7 +183,7 @@ run "one_variable_gives_a_reachable_store" {
   }
 
   assert {
-    condition     = output.shop_url == "http://lb.example.org:8000/" && output.image_tag == "built"
+    condition     = output.shop_url == "http://lb.example.org:8000/" && output.image_tag == "built" && yamldecode(local.image_values).image.contentTags.order == "own"
     error_message = "the built images must run behind the load balancer"
   }
 

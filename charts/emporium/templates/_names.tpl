@@ -79,12 +79,19 @@ app.kubernetes.io/component: {{ .role | quote }}
 {{- .Values.secrets.existing | default (printf "%s-secrets" (include "emporium.fullname" .)) -}}
 {{- end }}
 
+{{/* The image of `role`. `use` selects another of image.contentTags than the role's. */}}
 {{- define "emporium.image" -}}
 {{- $image := .root.Values.image -}}
 {{- $name := printf "%s/%s/%s" $image.registry $image.repository .role -}}
+{{- $content := ternary $image.contentTags dict (and (not (empty $image.tag)) (eq $image.tag $image.contentTags.base)) -}}
 {{- with get $image.digests .role -}}
 {{- printf "%s@%s" $name . -}}
 {{- else -}}
-{{- printf "%s:%s" $name (coalesce (get $image.tags .role) $image.tag .root.Chart.AppVersion) -}}
+{{- printf "%s:%s" $name (coalesce (get $image.tags .role) (get $content (.use | default .role)) $image.tag .root.Chart.AppVersion) -}}
 {{- end -}}
+{{- end }}
+
+{{/* The image of the archivers, and of the catalog's init container. */}}
+{{- define "emporium.archiveImage" -}}
+{{- include "emporium.image" (dict "root" . "role" "client" "use" "archive") -}}
 {{- end }}

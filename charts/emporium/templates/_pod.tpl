@@ -167,6 +167,10 @@ httpGet:
           items:
             - key: tokens
               path: tokens
+      {{- if eq .role "frontend" }}
+      - configMap:
+          name: {{ include "emporium.roleName" . | quote }}
+      {{- end }}
       {{- with include "emporium.tlsSecret" . }}
       - secret:
           name: {{ . | quote }}

@@ -34,6 +34,9 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- range $role, $text := $v.image.tags -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "image.tags.%s" $role) "text" $text) $tag) -}}
 {{- end -}}
+{{- range $use, $text := $v.image.contentTags -}}
+{{- include "emporium.checkText" (merge (dict "path" (printf "image.contentTags.%s" $use) "text" $text) $tag) -}}
+{{- end -}}
 {{- range $role, $text := $v.image.digests -}}
 {{- include "emporium.checkText" (merge (dict "path" (printf "image.digests.%s" $role) "text" $text) $digest) -}}
 {{- end -}}

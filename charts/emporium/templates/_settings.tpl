@@ -66,12 +66,10 @@ EMPORIUM_OPERATOR_TOKEN_FILE: /etc/emporium/secrets/operator-token
 {{- /* EMPORIUM_MANAGE_TOKEN_FILE, EMPORIUM_SELL_TOKEN_FILE, EMPORIUM_READ_TOKEN_FILE,
 EMPORIUM_TOKENS_FILE, EMPORIUM_HTTPS_CERT_FILE, EMPORIUM_HTTPS_KEY_FILE and EMPORIUM_HTTPS_CA_FILE stay unset:
 they default to the files beside the operator token. */}}
-{{- $scaled := and (eq .role "frontend") $v.frontend.autoscaling.enabled }}
 {{- if has .role (list "client" "frontend") }}
-EMPORIUM_FRONTEND: {{ include "emporium.addresses" (dict "root" .root "role" "frontend" "count" (ternary $v.frontend.autoscaling.maxReplicas 0 $scaled)) | quote }}
-{{- end }}
-{{- if $scaled }}
-EMPORIUM_FRONTEND_MINIMUM: {{ int $v.frontend.replicas | quote }}
+{{- /* A frontend also lists the frontends that may be added, so that adding one replaces no pod. */}}
+{{- $count := ternary (max $v.frontend.replicas $v.frontend.autoscaling.maxReplicas) 0 (eq .role "frontend") }}
+EMPORIUM_FRONTEND: {{ include "emporium.addresses" (dict "root" .root "role" "frontend" "count" $count) | quote }}
 {{- end }}
 {{- if eq .role "frontend" }}
 {{- /* EMPORIUM_SUPERVISOR stays unset: only `emporium up` has one. */}}
@@ -182,6 +180,14 @@ EMPORIUM_ITEMS_STOCK: {{ int64 $v.itemsStock | quote }}
   valueFrom:
     fieldRef:
       fieldPath: metadata.labels['controller-revision-hash']
+{{- end }}
+{{- if eq .role "frontend" }}
+{{- /* EMPORIUM_FRONTEND_MINIMUM_FILE stays unset: it defaults to the same key, beside the operator token. */}}
+- name: EMPORIUM_FRONTEND_MINIMUM
+  valueFrom:
+    configMapKeyRef:
+      name: {{ include "emporium.roleName" . | quote }}
+      key: frontend-minimum
 {{- end }}
 {{- range $name, $value := fromYaml (include "emporium.settings" .) }}
 - name: {{ $name | quote }}

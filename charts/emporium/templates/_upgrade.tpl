@@ -48,11 +48,16 @@ no command that erases data, because a pasted command may reach another cluster.
 0.7.0
 {{- end }}
 
-{{/* The release of `image` if it is too old; otherwise empty. A tag such as 0.6.0 or 0.6.0-HASH names
-the release. For a digest or another tag, the `appVersion` of the chart that installed it counts. */}}
+{{/* The release of `image`, if it is known. A tag such as 0.6.0 or 0.6.0-HASH names the release. For
+a digest or another tag, the `appVersion` of the chart that installed it counts. */}}
+{{- define "emporium.releaseOf" -}}
+{{- $tag := regexFind `:v?0\.[1-9][0-9]*\.[0-9]+($|[-_@])` (.image | default "" | base) -}}
+{{- $tag | default .appVersion | default "" | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
+{{- end }}
+
+{{/* That release if it is too old; otherwise empty. */}}
 {{- define "emporium.outdatedRelease" -}}
-{{- $tag := regexFind `:v?0\.[1-9][0-9]*\.[0-9]+($|[-_@])` (base .image) -}}
-{{- with $tag | default .appVersion | default "" | regexFind `[0-9]+\.[0-9]+\.[0-9]+` -}}
+{{- with include "emporium.releaseOf" . -}}
 {{- if semverCompare (print "<" (include "emporium.oldestRelease" $)) . }}{{ . }}{{ end -}}
 {{- end -}}
 {{- end }}
@@ -123,12 +128,11 @@ level that an earlier revision requested can stay. */}}
 {{- range splitList " " (include "emporium.roles" $) -}}
 {{- $_ := set $old . (include "emporium.installed" (dict "root" $ "role" .) | fromJson) -}}
 {{- end -}}
-{{- /* The archivers run the client's image. */ -}}
 {{- range lookup "apps/v1" "Deployment" $.Release.Namespace (include "emporium.roleName" (dict "root" $ "role" "archive")) | dig "spec" "template" "spec" "containers" list -}}
-{{- if eq .name "archive" }}{{ $_ := set $old "client" (dict "image" .image "finalize" $old.catalog.finalize) }}{{ end -}}
+{{- if eq .name "archive" }}{{ $_ := set $old "archive" (dict "image" .image "finalize" $old.catalog.finalize) }}{{ end -}}
 {{- end -}}
 {{- range $role, $installed := $old -}}
-{{- $new := include "emporium.image" (dict "root" $ "role" $role) -}}
+{{- $new := include "emporium.image" (dict "root" $ "role" (ternary "client" $role (eq $role "archive")) "use" $role) -}}
 {{- $raises := or (not $level) (gt (int $level) (int $installed.finalize)) -}}
 {{- /* Admission webhooks may rewrite the registry. */ -}}
 {{- if and $raises $installed.image (ne (base $installed.image) (base $new)) -}}

@@ -32,9 +32,6 @@ tests:
           content:
             name: EMPORIUM_FRONTEND
             value: bookstore-emporium-frontend-0.bookstore-emporium-frontend-headless.shop.svc.cluster.local:8000,bookstore-emporium-frontend-1.bookstore-emporium-frontend-headless.shop.svc.cluster.local:8000,bookstore-emporium-frontend-2.bookstore-emporium-frontend-headless.shop.svc.cluster.local:8000
-      - contains:
-          path: spec.template.spec.containers[0].env
-          content: {name: EMPORIUM_FRONTEND_MINIMUM, value: "2"}
   - it: isn't fixed by the first installation
     template: frontend/statefulset.yaml
     asserts:

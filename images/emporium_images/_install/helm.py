@@ -15,7 +15,7 @@ from typing import Final
 from emporium_images._install import obstacles
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import QUERY_S, Object, Target
-from emporium_images.source import REGISTRY, ROOT
+from emporium_images.source import REGISTRY, ROOT, Source
 from emporium_tools.errors import ProgramError, ToolError
 from emporium_tools.programs import run, started
 
@@ -59,10 +59,10 @@ def check(options: Sequence[str]) -> None:
                 raise ToolError(f"ARGS cannot contain {option!r}", f"{alternative} instead")
 
 
-def plan(target: Target, registry: str, tag: str, options: Sequence[str]) -> Plan:
+def plan(target: Target, registry: str, source: Source, options: Sequence[str]) -> Plan:
     """Validate the upgrade against the installed release. Raises ToolError."""
     host, _, repository = registry.rpartition("/")
-    image = {"registry": host, "repository": repository, "tag": tag}
+    image = {"registry": host, "repository": repository, "tag": source.version}
     charts = os.path.relpath(ROOT / "charts")
     command = target.helm("upgrade", f"{charts}/emporium", "--install", KEEP_VALUES)
     command += ["--wait", f"--timeout={WAIT_S}s"]
@@ -70,6 +70,8 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str]) -> Pla
     if target.get("namespace", target.namespace) == []:
         command.append("--create-namespace")
     command += ["-f", f"{charts}/install.yaml"]
+    tags = {"base": source.version, **source.content_tags}
+    command += ["--set", ",".join(f"image.contentTags.{use}={tag}" for use, tag in tags.items())]
     command += ["--set", ",".join(f"image.{key}={value}" for key, value in image.items())]
     release = dry_run(target, command, options)
     _check_images(release["config"]["image"], image, loaded=registry == REGISTRY)
@@ -87,6 +89,17 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str]) -> Pla
             "install", f"{charts}/emporium", "--create-namespace", "--wait", *options
         ),
     )
+
+
+def installed_tags(target: Target, registry: str) -> dict[str, str]:
+    """The content tags that an earlier run pushed to this registry for the release, if any."""
+    command = target.helm("get values", "--output=json")
+    try:
+        image = (json.loads(run(command, QUERY_S)) or {}).get("image", {})
+    except ProgramError:  # there is no release yet
+        return {}
+    is_same = f"{image.get('registry')}/{image.get('repository')}" == registry
+    return dict(image.get("contentTags") or {}) if is_same else {}
 
 
 def dry_run(target: Target, command: Sequence[str], options: Sequence[str]) -> Object:

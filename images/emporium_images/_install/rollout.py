@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from emporium_images._install.target import QUERY_S, Object, Target
-from emporium_images.source import ROLES
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -18,7 +17,6 @@ class Pod:
 
     name: str
     uid: str
-    image: str
     ready: bool
     running: bool
     """Its main container runs, whatever the state of its sidecars."""
@@ -57,10 +55,9 @@ class Rollout:
             and each["status"].get("phase") != "Succeeded"
         }
 
-    def pods_with(self, prefix: str, tag: str) -> list[Pod]:
-        """The pods whose image has this repository prefix and tag."""
-        images = {f"{prefix}/{role}:{tag}" for role in ROLES}
-        return [pod for pod in self._pods.values() if pod.image in images]
+    def has_failures(self) -> bool:
+        """Whether any pod cannot run."""
+        return any(pod.failure for pod in self._pods.values())
 
     def require_spare_replicas(self) -> None:
         """Raise ToolError if a rollout would stop sales. Before 1.37, Kubernetes replaces the last
@@ -141,7 +138,6 @@ class Rollout:
         return Pod(
             name,
             uid=pod["metadata"]["uid"],
-            image=pod["spec"]["containers"][0]["image"],
             ready=conditions.get("Ready", {}).get("status") == "True",
             running=role in running,
             restoring="restore" in running,

@@ -46,7 +46,7 @@ class Target:
     def helm(self, verb: str, *words: str) -> list[str]:
         """A Helm command for the release."""
         scope = ("--kube-context", self.context, "-n", self.namespace)
-        return ["helm", *scope, verb, self.release, *words]
+        return ["helm", *scope, *verb.split(), self.release, *words]
 
     def get(self, *words: str) -> list[Object] | None:
         """List objects. Returns None without the permission. Raises ToolError."""

@@ -219,7 +219,7 @@ def test_finalizing_only_adds_a_job_that_can_reach_the_frontend(tls, url_port, p
     }
     documents = render("--set=upgrade.finalize=true", values=values)
     (job,) = of_kind(documents, "Job")
-    (record,) = of_kind(documents, "ConfigMap")
+    (record,) = (each for each in documents if each["metadata"]["name"].endswith("-sync"))
     before = render(values=values)
     assert [each for each in documents if each not in before] == [record, job]
     assert len(documents) == len(before) + 1

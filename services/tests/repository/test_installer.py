@@ -60,6 +60,7 @@ class Tools:
         for name in ("kubectl", "helm", "kind", "k3d", "minikube", "docker"):
             (directory / name).symlink_to("tool")
         self.answer(UPGRADE, "")
+        self.answer("helm *get values*", "release: not found", 1)
         self.answer("helm upgrade --help", helm.KEEP_VALUES)
         self.answer("kind get clusters", "dev\nemporium")
         self.answer("docker info*", "Docker Desktop")
@@ -111,6 +112,12 @@ class Tools:
         hooks = [{"events": [hook], "manifest": "kind: Pod"}]
         release = {"version": version, "config": config, "hooks": hooks, "manifest": ""}
         self.answer(DRY_RUN, release | {"info": {"notes": notes}})
+
+    def installed(self, **tags: str) -> None:
+        """The release runs pushed images, with these exceptions to the checkout's tags."""
+        image = {"registry": "registry.invalid/me", "repository": "shop"}
+        content = dict.fromkeys(source.USES, TAG) | tags
+        self.answer("helm *get values*", {"image": image | {"contentTags": content}})
 
     def remote(self, *nodes: object) -> None:
         self.cluster("production", *nodes)
@@ -204,6 +211,7 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tools:
     monkeypatch.setattr(build, "build", build_archive)
     monkeypatch.setattr(build, "push", lambda *given: fakes.builds.append((given[2], *given[3])))
     monkeypatch.setattr(install, "content_tag", lambda _: TAG)
+    monkeypatch.setattr(install, "content_tags", lambda _: dict.fromkeys(source.USES, TAG))
     monkeypatch.setattr(install, "read_source", lambda tag="0.5.0": source.Source(tag))
     return fakes
 
@@ -466,7 +474,7 @@ def test_a_registry_gets_the_supported_platforms_of_the_nodes(tools):
     """Once the store runs these images, they are not pushed again."""
     tools.remote(node(), node(arch="arm64"), node(arch="s390x"))
     assert install.main([REGISTRY]) == 0
-    tools.pods("ready", image=f"registry.invalid/me/shop/catalog:{TAG}")
+    tools.installed()
     assert install.main([REGISTRY]) == 0
     assert tools.builds == [("registry.invalid/me/shop", "linux/amd64", "linux/arm64")]
 
@@ -476,8 +484,21 @@ def test_a_retry_survives_a_registry_with_immutable_tags(tools, monkeypatch):
     tools.remote(node())
     monkeypatch.setattr(build, "push", Mock(side_effect=ToolError("rejected")))
     assert install.main([REGISTRY]) == 1
+    tools.installed()
     tools.pods("ErrImagePull", image=f"registry.invalid/me/shop/catalog:{TAG}")
+    assert install.main([REGISTRY]) == 0 and build.push.call_count == 2
+
+
+def test_only_the_changed_roles_are_pushed(tools, monkeypatch):
+    """A registry with immutable tags would reject the others."""
+    tools.remote(node())
+    tools.installed(order="old", client="old")
+    monkeypatch.setattr(build, "push", Mock())
     assert install.main([REGISTRY]) == 0
+    roles, pushed, *_ = build.push.call_args.args
+    names = [name for role in roles for name in pushed.pushed_names("r", role)]
+    assert names == [f"r/order:{TAG}", f"r/client:{TAG}"]
+    assert f"image.contentTags.order={TAG}" in tools.upgrades()[0]
 
 
 @pytest.mark.parametrize(
@@ -699,6 +720,30 @@ def test_the_tag_follows_the_content_of_the_images(tmp_path, monkeypatch):
         (directory / "code.py").write_text(text)
         tags.append(source.content_tag([]))
     assert tags[0] == tags[1] != tags[2] != source.content_tag(["linux/arm64"])
+
+
+@pytest.mark.parametrize(
+    ("package", "changed"),
+    [
+        ("roles/order", {"order", "client"}),
+        ("roles/frontend", {"frontend"}),
+        ("roles/catalog", {"catalog", "client", "archive"}),
+        ("lab", {"client"}),
+        ("admin", {"client", "archive"}),
+        ("core/storage", {"catalog", "order", "client", "archive"}),
+        ("core/ops", set(source.USES)),
+        ("cli", set()),
+    ],
+)
+def test_a_change_retags_only_the_roles_that_run_it(tmp_path, monkeypatch, package, changed):
+    """The catalog's pods run the tag `archive` too."""
+    shutil.copytree(source.ROOT / "images", tmp_path / "images")
+    shutil.copy(source.ROOT / "pyproject.toml", tmp_path)
+    monkeypatch.setattr(source, "ROOT", tmp_path)
+    before = source.content_tags([])
+    (tmp_path / "services/emporium" / package).mkdir(parents=True)
+    (tmp_path / "services/emporium" / package / "code.py").touch()
+    assert {use for use, tag in source.content_tags([]).items() if tag != before[use]} == changed
 
 
 def test_kind_up_upgrades_the_release_of_earlier_versions(tools):

@@ -164,7 +164,8 @@ def rules(documents: Iterable[Document]) -> list[Document]:
 
 def environment(container: Document, pod: str) -> dict[str, str]:
     """The environment of a container, in a pod of that name."""
-    return {each["name"]: each.get("value", pod) for each in container["env"]}
+    variables = (each for each in container["env"] if "configMapKeyRef" not in str(each))
+    return {each["name"]: each.get("value", pod) for each in variables}
 
 
 # --- network policies ---

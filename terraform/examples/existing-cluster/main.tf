@@ -53,7 +53,12 @@ module "store" {
   keep_data  = var.keep_data
   values = concat(
     [yamlencode({
-      image = { registry = module.registry.host, repository = module.registry.prefix, tag = module.images[0].tag }
+      image = {
+        registry    = module.registry.host
+        repository  = module.registry.prefix
+        tag         = module.images[0].tag
+        contentTags = module.images[0].content_tags
+      }
     })],
     var.archive_url == "" ? [] : [yamlencode({
       archive = { url = var.archive_url, region = "us-east-1" }

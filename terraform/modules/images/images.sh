@@ -4,7 +4,7 @@
 #   images.sh check|push REGION REPOSITORY TAG ROLE...
 #
 # `check` prints {"problem": "..."} and always succeeds. `push` also reads REGISTRY_HOST and
-# ARCHITECTURE from the environment.
+# ARCHITECTURE from the environment, and CONTENT_TAGS, a list of ROLE:TAG to add to the images.
 set -eu
 
 action=$1 region=$2 repository=$3 tag=$4
@@ -89,8 +89,23 @@ push() {
   bake --progress plain --push $missing
 }
 
+# A tag that exists already stays on its image, which has the same code.
+add_content_tags() {
+  for name in ${CONTENT_TAGS:-}; do
+    if ! (tag=${name#*:} && is_pushed "${name%:*}"); then
+      set -- --region "$region" --repository-name "$repository/${name%:*}"
+      manifest=$(aws ecr batch-get-image "$@" --image-ids "imageTag=$tag" \
+        --query 'images[0].imageManifest' --output text)
+      aws ecr put-image "$@" --image-tag "${name#*:}" --image-manifest "$manifest" >/dev/null
+    fi
+  done
+}
+
 case $action in
   check) check "$@" ;;
-  push) push "$@" ;;
+  push)
+    push "$@"
+    add_content_tags
+    ;;
   *) echo "images.sh: the action must be check or push, not '$action'" >&2 && exit 2 ;;
 esac

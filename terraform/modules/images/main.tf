@@ -12,9 +12,33 @@ locals {
       if !can(regex("(^|/)(\\.|__pycache__/)|\\.pyc$|~$", name))
     ],
   ))
-  digest  = sha256(jsonencode({ for name in local.inputs : name => filesha256("${local.root}/${name}") }))
+  hashes  = { for name in local.inputs : name => filesha256("${local.root}/${name}") }
+  digest  = sha256(jsonencode(local.hashes))
   version = regex("(?m)^version = \"([^\"]+)\"", file("${local.root}/pyproject.toml"))[0]
   tag     = "${local.version}-${substr(local.digest, 0, 12)}-${var.architecture}"
+
+  # The packages that each image lacks. `archive` is the client's image in the archivers and in the
+  # catalog's init container, which a change to the order role must not restart.
+  tools    = "admin|cli|client|lab|local|testing"
+  replicas = "core/(migrations|node|storage)"
+  ignored = {
+    frontend = "${local.tools}|${local.replicas}|roles/(cache|catalog|order)"
+    cache    = "${local.tools}|${local.replicas}|roles/(catalog|frontend|order)"
+    catalog  = "${local.tools}|roles/(cache|frontend|order)"
+    order    = "${local.tools}|roles/(cache|catalog|frontend)"
+    client   = "cli|testing|roles/(cache|frontend)"
+    archive  = "cli|lab|testing|roles/(cache|frontend|order)"
+  }
+  content_digests = {
+    for use, packages in local.ignored : use => sha256(jsonencode({
+      for name, hash in local.hashes : name => hash if !can(regex("^services/emporium/(${packages})/", name))
+    }))
+  }
+  # The registry's lifecycle policy recognizes these tags by the word after the version.
+  content_tags = {
+    for use, digest in local.content_digests :
+    use => "${local.version}-${use == "archive" ? use : "role"}-${substr(digest, 0, 12)}-${var.architecture}"
+  }
 
   script = "${path.module}/images.sh"
 }
@@ -26,7 +50,7 @@ data "external" "tools" {
 }
 
 resource "terraform_data" "push" {
-  triggers_replace = [var.registry, var.repository, local.tag]
+  triggers_replace = [var.registry, var.repository, local.tag, local.content_tags]
 
   lifecycle {
     precondition {
@@ -45,6 +69,7 @@ resource "terraform_data" "push" {
       TAG           = local.tag
       REGISTRY_HOST = var.registry
       ARCHITECTURE  = var.architecture
+      CONTENT_TAGS  = join(" ", [for use, tag in local.content_tags : "${use == "archive" ? "client" : use}:${tag}"])
     }
   }
 }

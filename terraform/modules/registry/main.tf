@@ -20,19 +20,26 @@ resource "aws_ecr_lifecycle_policy" "role" {
 
   repository = each.value.name
   policy = jsonencode({
-    rules = [
-      {
+    rules = concat(
+      [{
         rulePriority = 1
         description  = "What lost its tag or never had one"
         selection    = { tagStatus = "untagged", countType = "sinceImagePushed", countUnit = "days", countNumber = 7 }
         action       = { type = "expire" }
-      },
-      {
-        rulePriority = 2
+      }],
+      # An unchanged role keeps running an old image. A later rule cannot expire what these match.
+      [for index, pattern in ["*-archive-*", "*-role-*"] : {
+        rulePriority = 2 + index
+        description  = "More than ${var.kept_images} with a tag ${pattern}"
+        selection    = { tagStatus = "tagged", tagPatternList = [pattern], countType = "imageCountMoreThan", countNumber = var.kept_images }
+        action       = { type = "expire" }
+      }],
+      [{
+        rulePriority = 4
         description  = "More than ${var.kept_images}"
         selection    = { tagStatus = "any", countType = "imageCountMoreThan", countNumber = var.kept_images }
         action       = { type = "expire" }
-      },
-    ]
+      }],
+    )
   })
 }

@@ -1,7 +1,7 @@
 {{/* What the archiver's and the restore's containers share. `role` selects the resources, and `env`
 lists further variables. */}}
 {{- define "emporium.archiveContainer" -}}
-image: {{ include "emporium.image" (dict "root" .root "role" "client") | quote }}
+image: {{ include "emporium.archiveImage" .root | quote }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy | quote }}
 command:
   {{- include "emporium.list" .command | nindent 2 }}

@@ -53,7 +53,7 @@ spec:
       initContainers:
         - name: token
           restartPolicy: Always
-          image: {{ include "emporium.image" $client | quote }}
+          image: {{ include "emporium.archiveImage" . | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy | quote }}
           command:
             - python3

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import asdict
+from pathlib import Path
 
 from flask import Flask
 
@@ -42,6 +43,7 @@ from emporium.roles.frontend.monitor.checks import Checks
 from emporium.roles.frontend.monitor.controls import Controls
 from emporium.roles.frontend.monitor.divergence import DivergenceMonitor
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
+from emporium.roles.frontend.monitor.minimum_file import follow_minimum
 from emporium.roles.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.roles.frontend.monitor.peer_link import PeerStreams
 from emporium.roles.frontend.monitor.peers import Peers
@@ -184,6 +186,8 @@ def _observer(
         *(settings.replica, addresses, float(settings.failure_timeout_ms)),
         settings.frontend_minimum,
     )
+    if settings.frontend_minimum_file:
+        PROCESS.on_stop(follow_minimum(Path(settings.frontend_minimum_file), peers).stop)
     streams = None
     if peers.others:
         listen = (settings.host, settings.internal_port)

@@ -622,8 +622,15 @@ class FrontendSettings(LeaseHolderSettings):
     frontend_minimum: int = _setting(
         COUNT,
         "10000",
-        "number of frontends that always run when an autoscaler manages the rest",
+        "number of frontends that always run; the other listed frontends are optional",
         default_text="10000, meaning all",
+    )
+    frontend_minimum_file: str = _setting(
+        TEXT,
+        "",
+        "file with a number that overrides FRONTEND_MINIMUM; it may be changed at any time",
+        default_text="frontend-minimum beside the operator token file, if it has the same owner",
+        optional=True,
     )
     supervisor: tuple[Address, ...] = _setting(
         SUPERVISOR, "", "control address of `emporium up`, which sets it automatically"

@@ -88,6 +88,7 @@ _ADJACENT = {
     "https_cert_file": "https.crt",
     "https_key_file": "https.key",
     "https_ca_file": "https-ca.crt",
+    "frontend_minimum_file": "frontend-minimum",
 }
 _IGNORED = (STORE_VARIABLE, f"{PREFIX}DEPRECATED_METRICS")
 """Variables that a process accepts without reading them. The second is a setting of release 0.7.0,
@@ -103,8 +104,8 @@ def read(environ: Mapping[str, str], role: str = "") -> Settings:
 
 
 def _adjacent_files(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return defaults for the secret, token and HTTPS file settings, from the files in the operator
-    token's directory.
+    """Return defaults for the settings that name files, from the files in the operator token's
+    directory.
 
     `emporium up`, the Helm chart and Compose rely on these defaults instead of setting the
     variables. A file must have the same owner as the operator token, since other users may be able

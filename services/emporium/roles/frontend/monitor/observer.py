@@ -238,7 +238,12 @@ class ClusterObserver:
     def _states(self, stamp: int) -> list[ObservedChange]:
         """The current leaders, and the health of each process."""
         states = []
-        alive = dict(self._alive) | {(FRONTEND, self.peers.own): True}
+        alive = {
+            (role, replica): up
+            for (role, replica), up in self._alive.items()
+            if up or role != FRONTEND or replica < self.peers.minimum
+        }
+        alive[FRONTEND, self.peers.own] = True
         for role, leader in self.cluster.leaders().items():
             replica, epoch = (leader.replica, leader.epoch) if leader else (NO_REPLICA, 0)
             states.append(ObservedChange(stamp, "leader", role, replica, epoch))

@@ -30,7 +30,7 @@ class Peers:
         minimum: int = 10_000,
     ) -> None:
         """`addresses` has the public addresses of all frontends by id, including this frontend's.
-        The first `minimum` frontends always run; an autoscaler starts and stops the others."""
+        The first `minimum` frontends always run. The others may be added, also by an autoscaler."""
         self.own = own
         self.addresses = addresses
         self.minimum = minimum
