@@ -13,13 +13,8 @@ tests:
           pattern: 'NOTE: .*\b3\b'
       - matchRegexRaw:
           pattern: port-forward service/bookstore-emporium-frontend 8000:8000
-      - matchRegexRaw:
-          pattern: delete pod bookstore-emporium-catalog-0
-      - matchRegexRaw:
-          pattern: 'delete pod bookstore-emporium-order-0 --grace-period=0 --force'
-      # the scenario job and the smoke test aren't the store
-      - matchRegexRaw:
-          pattern: delete pod --wait=false -l 'app.kubernetes.io/instance=bookstore,app.kubernetes.io/component!=client'
+      - notMatchRegexRaw: &adopts
+          pattern: adopts the volumes
   - it: a store without an archive or backups is told how to get them
     asserts:
       - matchRegexRaw: &unprotected
@@ -43,25 +38,25 @@ tests:
   - it: they buy by the edition's own routes
     asserts:
       - matchRegexRaw:
-          pattern: "curl http://127.0.0.1:8000/lookup/2\n  curl 'http://127.0.0.1:8000/buy\\?item_number=2'"
+          pattern: "curl 'http://127.0.0.1:8000/buy\\?item_number=2'"
   - it: a shop adds its first item with a command
     set:
       edition: shop
     asserts:
       - matchRegexRaw:
-          pattern: 'emporium add-item .* -n \S+ --store bookstore-emporium'
+          pattern: 'emporium add-item .* -n shop'
   - it: people sell in stocks
     set:
       edition: stocks
     asserts:
       - matchRegexRaw:
-          pattern: "curl http://127.0.0.1:8000/stocks/GameStart\n  curl -d name=GameStart -d quantity=2 -d type=buy http://127.0.0.1:8000/orders\n"
+          pattern: "curl -d name=GameStart -d quantity=2 -d type=buy http://127.0.0.1:8000/orders\n"
   - it: people only buy toys
     set:
       edition: toys
     asserts:
       - matchRegexRaw:
-          pattern: "curl http://127.0.0.1:8000/products/Tux\n  curl -d name=Tux -d quantity=2 http://127.0.0.1:8000/orders\n"
+          pattern: "curl -d name=Tux -d quantity=2 http://127.0.0.1:8000/orders\n"
   - it: a single cache is no single point of failure
     set:
       cache.replicas: 1
@@ -74,16 +69,16 @@ tests:
       order.replicas: 1
     asserts:
       - matchRegexRaw:
-          pattern: 'WARNING: order.replicas'
+          pattern: 'WARNING: replicas .*order'
       - notMatchRegexRaw:
-          pattern: "WARNING: catalog"
+          pattern: 'WARNING: .*catalog'
   - it: data that goes with its pods is warned of
     set:
       acknowledge.dataLossWithoutPersistence: true
       catalog.persistence.enabled: false
     asserts:
       - matchRegexRaw:
-          pattern: 'WARNING: catalog.persistence.enabled'
+          pattern: 'WARNING: persistence .*catalog'
   - it: everything else that reduces redundancy or protection is warned of
     set:
       frontend.replicas: 1
@@ -93,7 +88,7 @@ tests:
       faults: true
     asserts:
       - matchRegexRaw:
-          pattern: 'WARNING: frontend.replicas'
+          pattern: 'WARNING: replicas .*frontend'
       - matchRegexRaw:
           pattern: 'WARNING: spread'
       - matchRegexRaw:
@@ -108,14 +103,12 @@ tests:
     asserts:
       - notMatchRegexRaw:
           pattern: WARNING
-  - it: the scenario job can be followed by its name and by its labels
+  - it: the scenario job can be followed
     set:
       client.job.enabled: true
     asserts:
       - matchRegexRaw:
-          pattern: logs -f job/bookstore-emporium-client-[0-9a-f]{8}\n
-      - matchRegexRaw:
-          pattern: -l app.kubernetes.io/instance=bookstore,app.kubernetes.io/component=client
+          pattern: logs -f job/bookstore-emporium-client-[0-9a-f]{8}
   - it: without the scenario job there is no command to follow it
     asserts:
       - notMatchRegexRaw:
@@ -160,3 +153,60 @@ tests:
     set: {image.tag: mine}
     asserts:
       - notMatchRegexRaw: *load
+
+  - it: single replicas are told nothing about leaders or majorities
+    values: [../ci/minimal-values.yaml]
+    asserts:
+      - notMatchRegexRaw:
+          pattern: leader|majority
+
+  - it: a reinstallation says that it adopts the volumes, instead of announcing a restore
+    set: {archive.url: s3://books}
+    kubernetesProvider: &claims
+      scheme:
+        v1/PersistentVolumeClaim: {gvr: {version: v1, resource: persistentvolumeclaims}, namespaced: true}
+      objects:
+        - apiVersion: v1
+          kind: PersistentVolumeClaim
+          metadata: {name: data-bookstore-emporium-catalog-0, namespace: shop}
+          spec: {volumeName: pv-1}
+    asserts:
+      - matchRegexRaw: *adopts
+      - notMatchRegexRaw:
+          pattern: -c restore
+
+  - it: an upgrade adopts nothing
+    release: {upgrade: true}
+    kubernetesProvider: *claims
+    asserts:
+      - notMatchRegexRaw: *adopts
+
+  - it: new code with the same feature level has nothing to finalize
+    release: {upgrade: true}
+    kubernetesProvider:
+      scheme: &sets
+        apps/v1/StatefulSet: {gvr: {group: apps, version: v1, resource: statefulsets}, namespaced: true}
+      objects:
+        - apiVersion: apps/v1
+          kind: StatefulSet
+          metadata: {name: bookstore-emporium-catalog, namespace: shop}
+          spec:
+            replicas: 3.0
+            template: {spec: {containers: [{name: catalog, image: "localhost/emporium/catalog:0.7.0-abc"}]}}
+    asserts:
+      - notMatchRegexRaw: &finalize
+          pattern: upgrade\.finalize
+
+  - it: a store of a release without the newest level is told to finalize
+    release: {upgrade: true}
+    kubernetesProvider:
+      scheme: *sets
+      objects:
+        - apiVersion: apps/v1
+          kind: StatefulSet
+          metadata: {name: bookstore-emporium-catalog, namespace: shop}
+          spec:
+            replicas: 3.0
+            template: {spec: {containers: [{name: catalog, image: "localhost/emporium/catalog:0.6.0"}]}}
+    asserts:
+      - matchRegexRaw: *finalize

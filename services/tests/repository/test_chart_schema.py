@@ -95,4 +95,4 @@ def test_the_chart_knows_the_dialects_of_each_edition() -> None:
 
 def test_the_notes_recommend_the_newest_feature_level() -> None:
     """The finalize Job cannot enable an earlier level."""
-    assert f"upgrade.finalize={NEWEST}" in (CHART / "templates" / "NOTES.txt").read_text("utf-8")
+    assert f"upgrade.finalize={NEWEST}" in (CHART / "templates" / "_notes.tpl").read_text("utf-8")
