@@ -56,9 +56,7 @@ def test_a_backup_of_the_cronjob_is_restored(
         with shop.open_store() as store:
             assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
         emporium("pods", "fetch", tmp_path / "shop.backup", *where)
-        emporium("restore", tmp_path / "shop.backup", "--data", tmp_path / "new")
-        accept = "--i-accept-that-the-store-stops"
-        emporium("pods", "place", "--data", tmp_path / "new", *where, accept)
+        emporium("restore", tmp_path / "shop.backup", "--yes", *where)
         assert "Phase:          Succeeded" in shop.smoke()
         assert shop.orders() == before
         with shop.open_store() as store:

@@ -36,6 +36,8 @@ match words[2:]:
         print((root / (name + ".json")).read_text())
     case ["get", "cronjob", name, "-o", "json"]:
         print((root / "cronjob.json").read_text())
+    case ["exec", pod, *_] if "-frontend-" in pod:
+        print(json.dumps({{"health": {{"selling": True}}}}))
     case ["exec", *rest]:
         pod = next(word for word in rest if word != "-i").removesuffix("-volume")
         volume = root / "volumes" / pod

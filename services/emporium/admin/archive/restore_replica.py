@@ -61,7 +61,7 @@ _REJOINS: Final = "Not restoring: the store is running, and this replica recover
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
-_PLACE_ARCHIVE: Final = "run `emporium restore` with that archive, and then `emporium pods place`"
+_PLACE_ARCHIVE: Final = "run `emporium restore` with that archive and --namespace"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods can reach its server and may list and read it. The restore is"

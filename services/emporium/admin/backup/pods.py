@@ -17,7 +17,7 @@ import subprocess
 import tarfile
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, Final, Protocol
@@ -114,18 +114,40 @@ class Pods:
         )
 
     def journal(self, pod: str, folder: Path) -> None:
-        """Copy a pod's journal into `folder`. If its group is scaled to zero, a temporary pod reads
-        the volume. Raises LocalError."""
+        """Copy a pod's journal into `folder`. If its group is scaled to zero, or the pod keeps
+        crashing, a temporary pod reads the volume. Raises LocalError."""
         _, role, number = pod.rsplit("-", 2)
-        with tempfile.TemporaryFile() as copied, contextlib.ExitStack() as stack:
-            source, statefulset = pod, self.statefulset(role)
+        statefulset = self.statefulset(role)
+        reader = waiting_pod(statefulset, int(number))
+        with tempfile.TemporaryFile() as copied:
             if statefulset["spec"].get("replicas") == 0 and self.claim(pod):
                 self.wait_until_gone([pod])
-                source = stack.enter_context(self._waiting(waiting_pod(statefulset, int(number))))
-            self._run_in(source, "copy", out=copied)
+                self._copy_with(reader, copied)
+            else:
+                try:
+                    self._run_in(pod, "copy", out=copied)
+                except LocalError:
+                    if not ((node := self._crashes_on(pod)) and self.claim(pod)):
+                        raise
+                    reader["spec"]["nodeName"] = node  # only that node can mount the volume
+                    self._copy_with(reader, copied)
             copied.seek(0)
             self.progress(f"{pod}: unpacking the journal")
             unpack(pod, copied, folder)
+
+    def _copy_with(self, reader: dict[str, Any], copied: IO[bytes]) -> None:
+        copied.seek(0)
+        copied.truncate()
+        with self._waiting(reader) as name:
+            self._run_in(name, "copy", out=copied)
+
+    def _crashes_on(self, pod: str) -> str:
+        """The node of a pod whose replica or init container keeps failing; otherwise empty."""
+        found = json.loads(self.run("get", "pod", pod, "--ignore-not-found", "-o", "json") or "{}")
+        status = found.get("status", {})
+        containers = status.get("initContainerStatuses", []) + status.get("containerStatuses", [])
+        crashes = any(each["restartCount"] and not each["ready"] for each in containers)
+        return str(found["spec"]["nodeName"]) if crashes else ""
 
     def claim(self, pod: str) -> str:
         """The volume claim of a replica, as kubectl names it; empty when it was deleted. Raises
@@ -195,8 +217,8 @@ class Pods:
         name = pod["metadata"]["name"]
         self.progress(f"{name}: starting")
         self.run("delete", "pod", name, "--ignore-not-found", "--wait")
-        self.run("create", "-f", "-", given=json.dumps(pod))
         try:
+            self.run("create", "-f", "-", given=json.dumps(pod))
             self.run("wait", "--for=condition=Ready", f"pod/{name}", f"--timeout={GONE_S:.0f}s")
             yield name
         finally:
@@ -383,6 +405,16 @@ def _decimals(statefulset: dict[str, Any]) -> int:
     return int(_setting(statefulset, "PRICE_DECIMALS", "") or DEFAULT_DECIMALS)
 
 
+def group_size(statefulset: dict[str, Any], role: str) -> int:
+    """The configured number of replicas, which scaling does not change. Raises LocalError."""
+    return len(_setting(statefulset, role.upper()).split(","))
+
+
+def archive_of(statefulset: dict[str, Any]) -> str:
+    """The archive URL of the catalog's StatefulSet, or an empty string."""
+    return _setting(statefulset, "ARCHIVE", "")
+
+
 # --- the commands ---
 
 
@@ -404,12 +436,12 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
     for role in GROUPS:
         statefulset = pods.statefulset(role)
         store["edition"] = _setting(statefulset, "EDITION")
-        store[role] = len(_setting(statefulset, role.upper()).split(","))
+        store[role] = group_size(statefulset, role)
         store[f"{role}_mode"] = _setting(statefulset, "MODE")
         if dialect := _dialect(statefulset):
             store["dialect"] = dialect
         configured = _decimals(statefulset)
-        has_archive |= bool(_setting(statefulset, "ARCHIVE", ""))
+        has_archive |= bool(archive_of(statefulset))
     folder.make()
     settings = {"PRIVATE": private} if (private := _setting(statefulset, "PRIVATE", "")) else {}
     if has_archive:
@@ -473,21 +505,15 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
     parts = starting_states(folder)
     sets = {role: pods.statefulset(role) for role in parts}
     for role, states in parts.items():
-        have = len(_setting(sets[role], role.upper()).split(","))
-        if have != len(states):
+        if (have := group_size(sets[role], role)) != len(states):
             raise LocalError(
                 f"the release has {have} {role} replicas, but {folder.root} has {len(states)}",
                 "install a release with the same number of replicas first",
             )
-    decimals = decimals_in(read_store(folder) or {})
-    if any(_decimals(each) != decimals for each in sets.values()):
-        raise LocalError(
-            f"the prices in {folder.root} have {decimals} decimal places; install a release with"
-            f" priceDecimals={decimals} first"
-        )
-    _check_private(folder, sets.values())
+    store, settings = read_store(folder) or {}, read_json(folder.settings_file) or {}
+    check_fit(str(folder.root), store["edition"], decimals_in(store), settings, sets.values())
     lines = {role: _placed_lines(states[0].parent, role) for role, states in parts.items()}
-    dialect = (read_store(folder) or {}).get("dialect")
+    dialect = store.get("dialect")
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
         yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
     for role in parts:
@@ -515,14 +541,31 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
                     )
 
 
-def _check_private(folder: StoreFolder, statefulsets: Iterable[dict[str, Any]]) -> None:
-    """Raise LocalError if the release would serve the data of a private store to everyone."""
-    settings = ({"PRIVATE": _setting(each, "PRIVATE", "")} for each in statefulsets)
-    if is_private(read_json(folder.settings_file) or {}) and not all(map(is_private, settings)):
-        raise LocalError(
-            f"the store in {folder.root} is private, but the release is not; set private=true"
-            f" first, or delete {folder.settings_file} to make the data public"
-        )
+def check_fit(
+    source: str,
+    edition: str,
+    decimals: int,
+    settings: Mapping[str, object],
+    statefulsets: Iterable[dict[str, Any]],
+) -> None:
+    """Raise LocalError if the release could not start from the data in `source`, or would serve the
+    data of a private store to everyone."""
+    for each in statefulsets:
+        if (installed := _setting(each, "EDITION")) != edition:
+            raise LocalError(
+                f"{source} has the edition {edition}, but the release has {installed}",
+                f"install a release with edition={edition} first",
+            )
+        if _decimals(each) != decimals:
+            raise LocalError(
+                f"the prices in {source} have {decimals} decimal places",
+                f"install a release with priceDecimals={decimals} first",
+            )
+        if is_private(settings) and not is_private({"PRIVATE": _setting(each, "PRIVATE", "")}):
+            raise LocalError(
+                f"the store in {source} is private, but the release is not",
+                "set private=true first; to make the data public, set private=false afterwards",
+            )
 
 
 def _placed_lines(directory: Path, role: str) -> Iterator[str]:

@@ -1,6 +1,7 @@
-"""`restore`: replace a stopped store's data from a backup or an archive."""
+"""`restore`: replace a store's data from a backup or an archive."""
 
 import argparse
+import contextlib
 import os
 import shlex
 from functools import partial
@@ -9,25 +10,28 @@ from pathlib import Path
 from emporium.admin.archive.local_store import expect_current_data, find_missing
 from emporium.admin.archive.presence import has_lost_store
 from emporium.admin.archive.restore import add_options
-from emporium.admin.backup import store_backup
+from emporium.admin.backup import release_data, store_backup
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.unfinished import mark_if_empty, restoring, unmark
-from emporium.cli.selection.options import Use, declare
+from emporium.cli.selection.options import KUBERNETES, Use, declare
 from emporium.cli.shared.archive import archive_of, chooses_in_archive
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, folder_of
 from emporium.cli.shared.restoring import backup_from, place
+from emporium.cli.shared.restoring_pods import replace_data
 from emporium.core.ops.config.archive_target import is_url
 from emporium.core.storage.proofs_file import PROOFS
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
 
+_NEEDS_SOURCE = "restore needs a backup file, or an archive's s3:// URL or directory"
+
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("restore", help="restore a stopped store from a backup or archive")
-    declare(parser, Use(replaces_data=True), "data")
+    parser = commands.add_parser("restore", help="restore a store from a backup or archive")
+    declare(parser, Use(replaces_data=True), "data", *KUBERNETES)
     parser.add_argument(
         "file",
         nargs="?",
@@ -54,13 +58,15 @@ def register(commands: Commands) -> None:
 
 
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Write a backup's data to the data directory, from which the next `up` starts."""
+    """Write a backup's data to a release, or to a data directory for the next `up`."""
+    if arguments.namespace:
+        return _restore_release(arguments, console)
     folder = folder_of(arguments)
     if arguments.file is None:
         arguments.file = archive_of(folder)
         if not (arguments.file and _lacks_orders(arguments.file, folder, console)):
             raise CommandLineError(
-                "restore needs a backup file, or an archive's s3:// URL or directory",
+                _NEEDS_SOURCE,
                 "it can be omitted only if orders are missing, and the last run had --archive",
             )
     source = str(arguments.file)
@@ -72,15 +78,11 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
         if not needs_restore(arguments, folder, console):
             return 0
     store_backup.check_stopped(folder)
-    if is_url(source) or (source and os.path.isdir(source)):  # noqa: PTH112 - it never raises
+    if _is_archive(arguments):
         point = arguments.until, arguments.history
         with restoring(folder), backup_from(source, folder, console, *point) as backup:
             place(folder, backup, arguments.mode, console, yes=arguments.yes)
         target = shlex.quote(source)
-    elif chooses_in_archive(arguments):
-        raise CommandLineError(
-            f"--until and --history need an archive's s3:// URL or directory, not {source}"
-        )
     else:
         with restoring(folder):
             backup = store_backup.read_store_backup(Path(source), console.progress)
@@ -91,6 +93,38 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
         console.line(f"Run {start} to start the store, or pass --archive '' for a drill.")
     else:
         console.line(f"Run {folder.command('up')} to start the store.")
+    return 0
+
+
+def _is_archive(arguments: argparse.Namespace) -> bool:
+    """Whether the source is an archive. Raises CommandLineError if the options need one."""
+    source = str(arguments.file)
+    if is_url(source) or (source and os.path.isdir(source)):  # noqa: PTH112 - it never raises
+        return True
+    if chooses_in_archive(arguments):
+        raise CommandLineError(
+            f"--until and --history need an archive's s3:// URL or directory, not {source}"
+        )
+    return False
+
+
+def _restore_release(arguments: argparse.Namespace, console: Console) -> int:
+    if arguments.file is None:
+        raise CommandLineError(_NEEDS_SOURCE)
+    if arguments.mode or arguments.if_exists:
+        raise CommandLineError(
+            "--mode and --if-exists cannot be combined with --namespace",
+            "the chart's values `mode` and `archive.url` have these effects",
+        )
+    with contextlib.ExitStack() as stack:
+        scratch = stack.enter_context(release_data.scratch())
+        if _is_archive(arguments):
+            point = arguments.until, arguments.history
+            reading = backup_from(arguments.file, StoreFolder(scratch), console, *point)
+            backup = stack.enter_context(reading)
+        else:
+            backup = store_backup.read_store_backup(Path(arguments.file), console.progress)
+        replace_data(arguments, backup, scratch, console)
     return 0
 
 
