@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.client.http_client import Recorded, Store
+from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium.lab.workload.store import Store
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
 from emporium_e2e.steps import report
@@ -133,15 +134,24 @@ def test_make_install(empty: Shop, clone: Path, install: Install) -> None:
         values = empty.helm.values(empty.helm.revision())
         assert (values["frontend"]["replicas"], values["upgrade"]["finalize"]) == (1, False)
 
-        before = empty.pod_uids()
-        install("--set frontend.replicas=2")
-        assert empty.pod_uids() > before
-        with empty.open_store() as store:
-            wait_until("it sees both", READY_S, lambda: frontends(store) == [True] * 2)
-            install("--set frontend.replicas=1")
-            wait_until("it expects no other", READY_S, lambda: frontends(store) == [True])
-        assert empty.pod_uids() == before
 
-        empty.helm.raw("uninstall", RELEASE, "--wait")
+def test_only_what_has_changed_restarts(empty: Shop, clone: Path, install: Install) -> None:
+    """New code of the order role replaces its pods, and a new frontend replaces none."""
+    small = "cache.mode=frontend,catalog.replicas=1,order.replicas=1,frontend.replicas=1"
+    with empty.evidence_of_failure():
+        install(f"--set {small},acknowledge.fewerThanThreeReplicas=true")
+        before = empty.pod_uids()
+        kept = before - empty.pod_uids("app.kubernetes.io/component=order")
+        (clone / "services/emporium/roles/order/changed.py").touch()
+        install("--set frontend.replicas=2")
+        assert empty.pod_uids() & before == kept
+        with empty.open_store() as store:
+            wait_until("both are listed", READY_S, lambda: frontends(store) == [True, True])
+        empty.helm.upgrade("--set=frontend.replicas=1", wait_s=READY_S)
+        with empty.open_store() as store:
+            wait_until("one is listed", READY_S, lambda: frontends(store) == [True])
+        assert empty.pod_uids() > kept
+
+        empty.helm.raw("uninstall", RELEASE)
         notes = empty.helm.raw("install", RELEASE, str(CHART), "--dry-run=server")
         assert b"adopts the volumes" in notes
