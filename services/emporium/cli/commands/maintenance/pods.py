@@ -151,7 +151,7 @@ def run_place(arguments: argparse.Namespace, console: Console) -> int:
             console.line(f"  {line}")
     except LocalError as error:
         raise LocalError(
-            f"placement failed: {error}", "no data was deleted; run the command again"
+            f"placement failed: {error}", error.hint or "no data was deleted; run the command again"
         ) from None
     console.line("The replicas are forming their groups. Run `helm test` to check the store.")
     return 0
