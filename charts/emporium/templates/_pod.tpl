@@ -170,6 +170,7 @@ httpGet:
       {{- if eq .role "frontend" }}
       - configMap:
           name: {{ include "emporium.roleName" . | quote }}
+          items: [{key: frontend-minimum, path: frontend-minimum}]
       {{- end }}
       {{- with include "emporium.tlsSecret" . }}
       - secret:

@@ -139,7 +139,7 @@ def tokens_of_pods(documents, data, rank):
     """The lines of the token file that a new frontend mounts."""
     volumes = chart.pods(documents)["StatefulSet bookstore-emporium-frontend"]["volumes"]
     (sources,) = [each["projected"]["sources"] for each in volumes if "projected" in each]
-    items = [item for each in sources for item in each["secret"]["items"]]
+    items = [item for each in sources if "secret" in each for item in each["secret"]["items"]]
     (key,) = [item["key"] for item in items if item["path"] == f"{rank}-token"]
     return data[key].splitlines()
 
