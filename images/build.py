@@ -135,6 +135,15 @@ def push(
         )
 
 
+def is_pushed(image: str) -> bool:
+    """Whether a registry is known to have an image."""
+    try:
+        (docker.find if docker.answers() else buildah.find)(image)
+    except ToolError:
+        return False
+    return True
+
+
 def _push_with_buildah(
     targets: dict[str, str], source: Source, platforms: Sequence[str]
 ) -> Sequence[str]:

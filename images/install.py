@@ -12,7 +12,9 @@ import shlex
 import sys
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Self
 
 sys.dont_write_bytecode = True
 
@@ -22,6 +24,7 @@ import build  # noqa: E402 - checks the Python version and extends the import pa
 from emporium_images._install import helm, loaders, preflight, runtimes, scenario_job  # noqa: E402
 from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
 from emporium_images._install.target import (  # noqa: E402
+    Object,
     Target,
     current_context,
     node_platforms,
@@ -41,6 +44,58 @@ from emporium_tools import _parallel, cache, signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 
+@dataclass(frozen=True, slots=True)
+class Images:
+    """This checkout's images, and their way to a cluster's nodes: a registry or a loader."""
+
+    source: Source
+    platforms: Sequence[str]
+    nodes: Sequence[Object]
+    registry: str
+    loader: loaders.Loader | None
+
+    @classmethod
+    def choose(cls, target: Target, registry: str, platforms: Sequence[str]) -> Self:
+        """Inspect the cluster, and build nothing yet. Raises ToolError."""
+        target.log_in()
+        nodes = target.get("nodes") or []
+        loader = None if registry else loaders.choose(target, nodes)
+        platforms = platforms or node_platforms(nodes)
+        if loader and len(platforms) > 1:
+            problem = f"cannot load images for {' and '.join(platforms)}"
+            raise ToolError(problem, loaders.USE_REGISTRY)
+        if not platforms:
+            print(
+                "No nodes are visible. To choose the images' platforms, set PLATFORMS.", flush=True
+            )
+        source = replace(read_source(content_tag(platforms)), content_tags=content_tags(platforms))
+        return cls(source, platforms, nodes, registry, loader)
+
+    def checked_plan(self, target: Target, options: Sequence[str]) -> helm.Plan:
+        """Plan an installation of these images. Raises ToolError if it would fail."""
+        plan = helm.plan(target, self.registry or REGISTRY, self.source, options)
+        preflight.check(target, plan.manifest, self.nodes, local=self.loader is not None)
+        return plan
+
+    def provide(self) -> None:
+        """Load or push the images only under tags that name their content, so that no installed
+        store changes. A registry may reject a tag that it has already. Raises ToolError."""
+        if self.loader:
+            _build_and_load(self.loader, self.source, self.platforms)
+            return
+        print(f"Looking for the images in {self.registry} ...", flush=True)
+        tags = {
+            use: tag
+            for use, tag in self.source.content_tags.items()
+            if not build.is_pushed(f"{self.registry}/{USES[use]}:{tag}")
+        }
+        if roles := [role for role in ROLES if role in map(USES.get, tags)]:
+            build.push(
+                roles, replace(self.source, content_tags=tags), self.registry, self.platforms
+            )
+            _require_unchanged(self.source, self.platforms)
+
+
 def _install(
     target: Target,
     registry: str,
@@ -50,21 +105,10 @@ def _install(
     load_only: bool,
 ) -> None:
     helm.check(options)
-    target.log_in()
-    nodes = target.get("nodes") or []
-    loader = None if registry else loaders.choose(target, nodes)
-    platforms = platforms or node_platforms(nodes)
-    if loader and len(platforms) > 1:
-        raise ToolError(f"cannot load images for {' and '.join(platforms)}", loaders.USE_REGISTRY)
-    if not platforms:
-        print("No nodes are visible. To choose the images' platforms, set PLATFORMS.", flush=True)
-    source = replace(read_source(content_tag(platforms)), content_tags=content_tags(platforms))
-
-    def checked_plan() -> helm.Plan:
-        plan = helm.plan(target, registry or REGISTRY, source, options)
-        preflight.check(target, plan.manifest, nodes, local=loader is not None)
-        return plan
-
+    images = Images.choose(target, registry, platforms)
+    loader, platforms = images.loader, images.platforms
+    source = replace(images.source, second_tag=read_source().version)  # for a plain `helm install`
+    checked_plan = partial(images.checked_plan, target, options)
     if loader and load_only:
         with _parallel.pool() as pool:
             next_step = pool.submit(_next_step, checked_plan)
@@ -107,7 +151,6 @@ def _next_step(checked_plan: Callable[[], helm.Plan]) -> str:
 
 
 def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> None:
-    source = replace(source, second_tag=read_source().version)  # for a plain `helm install`
     if _nodes_are_current(loader, source, platforms):
         _require_unchanged(source, platforms)
         print("Skipped the build and the load: every node has these images already.", flush=True)
@@ -158,6 +201,14 @@ def _require_unchanged(source: Source, platforms: Sequence[str]) -> None:
         raise ToolError("the source changed during the build", "repeat the command")
 
 
+def checked_registry(text: str) -> str:
+    """The value of REGISTRY, without a final slash. Raises ToolError."""
+    registry = text.rstrip("/")
+    if not re.fullmatch(r"([-\w.:\[\]]+(/[-a-z0-9._]+)+)?", registry):
+        raise ToolError(f"REGISTRY must be HOST/PATH, with a lowercase path, not {registry!r}")
+    return registry
+
+
 def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--context", default="", help="Kubeconfig context (default: the current).")
@@ -165,7 +216,6 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--release", default="shop", help="Helm release (default: shop).")
     parser.add_argument(
         "--registry",
-        type=lambda text: text.rstrip("/"),
         default="",
         help="Push to HOST/PATH (default: load the images into a local cluster).",
     )
@@ -193,10 +243,10 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     for name, pattern, allowed in (
         ("namespace", r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?|", f"1 to 63 {label}"),
         ("release", r"[a-z0-9]([-.a-z0-9]{0,51}[a-z0-9])?", f"1 to 53 {label} or dots"),
-        ("registry", r"([-\w.:\[\]]+(/[-a-z0-9._]+)+)?", "HOST/PATH, with a lowercase path"),
     ):
         if not re.fullmatch(pattern, value := vars(given)[name]):
             raise ToolError(f"{name.upper()} must be {allowed}, not {value!r}")
+    given.registry = checked_registry(given.registry)
     if given.load_only and given.registry:
         raise ToolError(
             f"images are loaded without a registry, but REGISTRY is {given.registry!r}",

@@ -93,6 +93,12 @@ def push(image: str, target: str) -> None:
     buildah("push", "--quiet", *_tls_options(target), image, f"docker://{target}")
 
 
+def find(image: str) -> None:
+    """Raise ToolError unless the image's registry has it. `buildah manifest inspect` would fail for
+    an image with a single platform."""
+    buildah("pull", "--quiet", "--policy=always", *_tls_options(image), f"docker://{image}")
+
+
 def native_platform() -> str:
     """The only platform of the locally built base image."""
     _require_buildah()

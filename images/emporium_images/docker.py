@@ -95,6 +95,11 @@ def publish(roles: Sequence[str], source: Source, registry: str, platforms: Sequ
         _bake(stack.enter_context(_staged(source)), source, "--push", *tags, *roles, **variables)
 
 
+def find(image: str) -> None:
+    """Raise ToolError unless the image's registry has it."""
+    run(["docker", "buildx", "imagetools", "inspect", "--raw", image], ASK_S)
+
+
 def write_sboms(roles: Sequence[str], source: Source, directory: Path) -> None:
     """Export each image's SBOM attestation as ROLE.spdx.json."""
     outputs = [f"--set={role}.output=type=local,dest=export/{role}" for role in roles]

@@ -135,11 +135,12 @@ def _check_images(actual: Object, expected: Object, *, loaded: bool) -> None:
         )
 
 
-def upgrade(target: Target, command: Sequence[str]) -> None:
-    """Run the upgrade and show its progress. Raises ToolError."""
+def upgrade(target: Target, command: Sequence[str], *, quiet: bool = False) -> None:
+    """Run the upgrade and show its progress, and unless `quiet` the release's notes. Raises
+    ToolError."""
     print(f"+ {shlex.join(command)}", flush=True)
     Rollout(target).require_spare_replicas()
-    with started(command, stdout=sys.stdout, stderr=None) as helm:
+    with started(command, stdout=subprocess.DEVNULL if quiet else sys.stdout, stderr=None) as helm:
         try:
             _follow(target, helm)
         finally:

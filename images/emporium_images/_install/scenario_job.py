@@ -12,7 +12,7 @@ import re
 import shlex
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -37,27 +37,8 @@ def run_job(target: Target, names: Sequence[str]) -> None:
     """Run the named scenarios, or those that fit the store. Raises ToolError unless they pass."""
     helm.check([])
     target.log_in()
-    owner = next(iter(Rollout(target).sets.values()), None)
-    if owner is None:
-        raise ToolError(
-            f"namespace {target.namespace} has no store with the release name {target.release}",
-            "install it first, or set NAMESPACE, RELEASE or CONTEXT",
-        )
-    job, permissions = _render(target, names)
-    name = job["metadata"]["name"]
-    _require_no_other_run(target)
-    _delete(target, name)
     began = time.monotonic()
-    job["spec"] |= {"suspend": True, "ttlSecondsAfterFinished": KEPT_S}
-    # The name is a lock: of two simultaneous runs, one fails here. The owner takes the Job along
-    # when the store is uninstalled.
-    created = _create(target, job, owner)
-    try:
-        _start(target, created, permissions)
-        report = _show(_log(target, name))
-        failure = _failure(target, name)
-    finally:
-        _delete(target, name)
+    report, failure = execute(target, names)
     saved = f" Report: {_save(target, report)}" if report else ""
     took = f"after {time.monotonic() - began:.0f} s"
     if failure:
@@ -65,6 +46,40 @@ def run_job(target: Target, names: Sequence[str]) -> None:
     if not report:
         raise ToolError("the test Job ended without a report, so nothing is known to have passed")
     print(f"The test Job passed {took}.{saved}")
+
+
+def execute(
+    target: Target,
+    names: Sequence[str],
+    sift: Callable[[Iterator[str]], Iterator[str]] = iter,
+    command: Sequence[str] = (),
+) -> tuple[list[str], str]:
+    """Run the Job, and show the lines of its log that `sift` passes on. A `command` replaces the
+    Job's program. Returns the report's lines, and the cause if the Job has failed. Raises ToolError
+    if it cannot run."""
+    owner = next(iter(Rollout(target).sets.values()), None)
+    if owner is None:
+        raise ToolError(
+            f"namespace {target.namespace} has no store with the release name {target.release}",
+            "install it first, or set NAMESPACE, RELEASE or CONTEXT",
+        )
+    job, permissions = _render(target, names)
+    if command:
+        job["spec"]["template"]["spec"]["containers"][0]["command"] = list(command)
+    name = job["metadata"]["name"]
+    _require_no_other_run(target)
+    _delete(target, name)
+    job["spec"] |= {"suspend": True, "ttlSecondsAfterFinished": KEPT_S}
+    # The name is a lock: of two simultaneous runs, one fails here. The owner takes the Job along
+    # when the store is uninstalled.
+    created = _create(target, job, owner)
+    try:
+        _start(target, created, permissions)
+        report = _show(sift(_log(target, name)))
+        failure = _failure(target, name)
+    finally:
+        _delete(target, name)
+    return report, failure
 
 
 def _render(target: Target, names: Sequence[str]) -> tuple[Object, list[Object]]:
