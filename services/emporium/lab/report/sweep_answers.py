@@ -21,6 +21,10 @@ LOAD: Final = "How do latency and throughput change with p?"
 CACHING: Final = "How much does caching help?"
 NOTICED: Final = "Can the clients notice the failures?"
 SAME: Final = "Do all order replicas end with the same database file?"
+UNEQUAL_LOAD: Final = (
+    "Order queries never use the cache, so their difference comes from unequal machine load,"
+    " which is also part of the other differences."
+)
 
 
 def kind_names(edition: str) -> dict[str, str]:
@@ -79,6 +83,8 @@ def _one_cache(pairs: Sequence[tuple[MeasuredPoint, MeasuredPoint]], edition: st
         if own.latency(kind) and plain.latency(kind):
             name, comparison = kind_names(edition)[kind], compared(own, plain, kind)
             yield f"At p = {own.p:.0%}, {name} latency with the cache is {comparison}."
+    if own.latency(ORDER).compare(plain.latency(ORDER)):
+        yield UNEQUAL_LOAD
 
 
 def _saving(own: MeasuredPoint, plain: MeasuredPoint) -> Repeated:

@@ -65,7 +65,7 @@ def _method(result: ParameterSweepResult) -> Paragraph:
     text = f"""At each point, {plural(asked.visits.clients, "client")} send
         {plural(asked.visits.iterations, "lookup")} each, divided among {plural(asked.runs, "run")}.
         A trade follows a lookup with probability p, and each client reads its orders back at the
-        end of a run to verify them."""
+        end of a run to verify them. Unmeasured lookups fill the cache before each run."""
     if asked.cache_items and not asked.frontends:
         items = plural(len(asked.visits.items or asked.items.splitlines()), "item")
         text += f" The clients choose from {items}, and the cache has room for {asked.cache_items}."

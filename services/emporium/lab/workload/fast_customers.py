@@ -100,7 +100,6 @@ def _run(
     def session(number: int, transport: _FastTransport) -> Steps[None]:
         rng = random.Random(f"{settings.seed}-{number}")
         customer, done = Customer(number, transport, rng, visit), 0
-        yield from transport.connect()
         while continues(done):
             yield from customer.look_up()
             done += 1
@@ -109,10 +108,11 @@ def _run(
         yield from customer.check_orders()
 
     with ExitStack() as stack:
-        sessions = [
-            session(number, stack.enter_context(closing(_FastTransport(addresses, number))))
+        transports = [
+            stack.enter_context(closing(_FastTransport(addresses, number)))
             for number in range(settings.clients)
         ]
+        event_loop.run(transport.connect() for transport in transports)
         used_s = time.thread_time()
-        event_loop.run(sessions)
+        event_loop.run(session(number, each) for number, each in enumerate(transports))
         return visit.report(time.thread_time() - used_s)

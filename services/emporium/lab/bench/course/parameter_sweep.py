@@ -41,6 +41,7 @@ RUNNING = "as it runs"
 """The cache mode label for an already running store, which the sweep did not configure."""
 KILL_PAUSE_S = 0.04  # each customer's think time while replicas are killed
 KILL_P = 0.5
+WARM = 10  # the most lookups per customer that fill the cache before a run
 SPARE_THREADS, MAX_THREADS = 16, 512
 
 
@@ -192,13 +193,20 @@ def _measure_points(
     with ThreadPoolExecutor() as pool:
         # Stores with a storage delay mostly wait, so they can be measured at the same time.
         for_each = pool.map if asked.store_delay_ms else map
+
+        def visit(settings: CustomerSettings) -> list[CustomerReport]:
+            return list(
+                for_each(partial(fast_customers.run, settings=settings), frontends.values())
+            )
+
         for number in range(asked.runs):
             iterations = (asked.visits.iterations + number) // asked.runs
+            # The previous run's last trades have emptied the cache, which would burden the first p.
+            visit(replace(asked.visits, p=0.0, iterations=min(WARM, (iterations + 1) // 2), seed=0))
             for index, p in enumerate(asked.probabilities):
                 seed = asked.visits.seed + number * len(asked.probabilities) + index
                 visits = replace(asked.visits, p=p, iterations=iterations, seed=seed)
-                reports = for_each(partial(fast_customers.run, settings=visits), frontends.values())
-                for cache, report in zip(frontends, reports, strict=True):
+                for cache, report in zip(frontends, visit(visits), strict=True):
                     runs[cache, p].append(report)
             latest = CustomerReport.merged([each[-1] for each in runs.values()])
             progress(f"  run {number + 1} of {asked.runs}: {'; '.join(latest.lines()[:3])}")

@@ -23,9 +23,9 @@ from emporium.lab.bench.course.parameter_sweep import (
 from emporium.lab.bench.course.replica_kills import ReplicaKill
 from emporium.lab.report import plots
 from emporium.lab.report.comparisons import FALLS, LESS, MORE, RISES
-from emporium.lab.report.customers import LOOKUP, PURCHASE, CustomerReport, CustomerRequest
+from emporium.lab.report.customers import LOOKUP, ORDER, PURCHASE, CustomerReport, CustomerRequest
 from emporium.lab.report.parameter_sweep import csv_rows, document, draw
-from emporium.lab.report.sweep_answers import CACHING, LOAD, NOTICED, SAME, answers
+from emporium.lab.report.sweep_answers import CACHING, LOAD, NOTICED, SAME, UNEQUAL_LOAD, answers
 from emporium.lab.workload import fast_customers
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.errors import CommandLineError
@@ -84,6 +84,20 @@ def test_a_cache_may_cost_more_than_it_saves(result: ParameterSweepResult) -> No
     plain = result.by_cache["off"]
     own = [MeasuredPoint("frontend", point.p, [report(6.0)] * 3) for point in plain]
     assert claims(answers(replace(result, points=[*own, *plain]))[CACHING]) == [MORE, MORE]
+
+
+@pytest.mark.parametrize(("query_ms", "warns"), [(5.0, False), (9.0, True)])
+def test_order_queries_reveal_unequal_load(
+    query_ms: float, result: ParameterSweepResult, *, warns: bool
+) -> None:
+    """No cache can make them faster, but stores may be measured at different times."""
+
+    def point(cache: str, ms: float) -> MeasuredPoint:
+        requests = [CustomerRequest(0, kind, 0.0, ms, 200, ()) for kind in (LOOKUP, ORDER)]
+        return MeasuredPoint(cache, 0.8, [CustomerReport(requests, seconds=1.0)] * 3)
+
+    found = answers(replace(result, points=[point("frontend", 5.0), point("off", query_ms)]))
+    assert (UNEQUAL_LOAD in found[CACHING]) == warns
 
 
 def test_no_trend_within_the_spread_is_stated(result: ParameterSweepResult) -> None:
@@ -209,11 +223,12 @@ def test_each_client_has_its_own_mean_latencies(result: ParameterSweepResult) ->
 def test_each_client_looks_up_as_often_as_asked(
     iterations: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In all turns together; a turn of none would never end."""
+    """In all runs together, besides the warm-up; a run of none would never end."""
     turns: list[int] = []
 
     def run(_urls: object, settings: CustomerSettings) -> CustomerReport:
-        turns.append(settings.iterations)
+        if settings.p:
+            turns.append(settings.iterations)
         return report(1.0)
 
     monkeypatch.setattr(fast_customers, "run", run)
