@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from emporium.cli.designs import steps, tests_step
+from emporium.cli.designs import fault_tolerance, steps, tests_step
 from emporium.cli.designs.placement import OnMachines, Placement
 from emporium.cli.designs.steps import Step
 
@@ -62,7 +62,12 @@ DESIGNS: Final = (
     Design(
         "bookstore", [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES], [], [_TEST_5, _ON_EC2]
     ),
-    Design("replicated-bookstore", [_tests("1-8"), _RESPONSE_TIMES], [], [*_TEST_9, _ON_EC2]),
+    Design(
+        "replicated-bookstore",
+        [Step("Tests", fault_tolerance.run), _RESPONSE_TIMES],
+        [],
+        [*_TEST_9, _ON_EC2],
+    ),
     Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [], [_ON_EC2]),
     Design(
         "toy-store", [_tests(*_MARKET, "restock", "database-failure"), _sweep()], [], [_SEVERAL]

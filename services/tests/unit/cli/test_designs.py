@@ -11,7 +11,7 @@ import pytest
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
-from emporium.cli.designs import steps, tests_step
+from emporium.cli.designs import fault_tolerance, steps, tests_step
 from emporium.cli.designs.__main__ import main, run
 from emporium.cli.designs.placement import Placement
 from emporium.cli.designs.plan import DESIGNS, Design
@@ -167,6 +167,12 @@ def test_several_machines_are_covered_only_by_different_nodes(
     lines = rest.strip().splitlines()
     assert all(word in line for word, line in zip(not_run, lines, strict=True))
     assert all(f"| {name} | {', '.join(each)} |" in ran for name, each in placement.tests.items())
+
+
+def test_fault_tolerance_is_shown_only_by_passed_tests() -> None:
+    """Here, a backup's recovery has failed."""
+    checks = [Finding(f"{number} test", number != 8, "") for number in range(1, 9)]
+    assert [each.partition(":")[0] for each in fault_tolerance.answer(checks)] == ["Yes", "NO"]
 
 
 def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
