@@ -70,9 +70,12 @@ demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the or
 up: $(LOCAL_READY) ## Run a local store in the foreground (LIKE=toy-store ARGS="--port 7100")
 	@$(RUN) -m emporium up $(if $(LIKE),--like "$(LIKE)" --data "data/$(LIKE)" --faults) $(ARGS)
 
+DESIGNS_ON_CLUSTER = images/designs.py --context="$(CONTEXT)" --registry="$(REGISTRY)" \
+  --platforms="$(PLATFORMS)"
+
 .PHONY: designs
-designs: $(READY) ## Repeat the five designs' tests and experiments in one report (LIKE=toy-store: only one)
-	@$(RUN) -m emporium.cli.designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
+designs: $(READY) ## Repeat the five designs' tests and experiments in one report (LIKE=toy-store CONTEXT=NAME REGISTRY=HOST/PATH)
+	@exec $(RUN) $(if $(CONTEXT),$(DESIGNS_ON_CLUSTER),-m emporium.cli.designs) $(if $(LIKE),--like $(LIKE)) $(ARGS)
 
 .PHONY: shop
 shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")

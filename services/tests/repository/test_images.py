@@ -37,6 +37,7 @@ CLIENT_PROGRAMS: Final = (
     "admin.smoke",
     "admin.upgrade",
     "admin.voters",
+    "lab.bench.course.job",
     "lab.cluster.fault_injection",
     "lab.scenarios.job",
     "lab.workload.customer_job",
