@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from dataclasses import asdict
-from pathlib import Path
 
 from flask import Flask
 
@@ -22,6 +21,7 @@ from emporium.core.net.connection_manager import (
 )
 from emporium.core.net.frames import Peer
 from emporium.core.ops import descriptors
+from emporium.core.ops.config.number_file import follow_number
 from emporium.core.ops.config.settings import FrontendSettings
 from emporium.core.ops.errors import SettingsError
 from emporium.core.ops.lifecycle import PROCESS
@@ -43,7 +43,6 @@ from emporium.roles.frontend.monitor.checks import Checks
 from emporium.roles.frontend.monitor.controls import Controls
 from emporium.roles.frontend.monitor.divergence import DivergenceMonitor
 from emporium.roles.frontend.monitor.fault_watch import FaultWatch
-from emporium.roles.frontend.monitor.minimum_file import follow_minimum
 from emporium.roles.frontend.monitor.observer import ClusterObserver, NoPeers
 from emporium.roles.frontend.monitor.peer_link import PeerStreams
 from emporium.roles.frontend.monitor.peers import Peers
@@ -187,7 +186,7 @@ def _observer(
         settings.frontend_minimum,
     )
     if settings.frontend_minimum_file:
-        PROCESS.on_stop(follow_minimum(Path(settings.frontend_minimum_file), peers).stop)
+        PROCESS.on_stop(follow_number(settings.frontend_minimum_file, peers.set_minimum).stop)
     streams = None
     if peers.others:
         listen = (settings.host, settings.internal_port)

@@ -43,6 +43,10 @@ class Peers:
         """The ids of the other frontends, running or not."""
         return tuple(each for each in range(len(self.addresses)) if each != self.own)
 
+    def set_minimum(self, minimum: int) -> None:
+        """Change the number of frontends that always run."""
+        self.minimum = minimum
+
     def receive(self, report: FrontendReport, now: float) -> None:
         """Record a report. Reports from unknown frontends are ignored."""
         if report.replica in self.others:
