@@ -101,4 +101,17 @@ def no_detection():
     ClusterView.__init__ = lambda self, addresses, _ms, *rest: create(self, addresses, 1e9, *rest)
 
 
-globals()[os.environ["DESIGN_BUG"]]()
+BUGS = (
+    sells_as_buys,
+    lenient_quantity,
+    stale_cache,
+    no_restock,
+    fifo_cache,
+    no_catch_up,
+    lowest_successor,
+    ignored_disk_error,
+    no_majority_needed,
+    no_repair,
+    no_detection,
+)
+{bug.__name__: bug for bug in BUGS}[os.environ["DESIGN_BUG"]]()
