@@ -7,10 +7,14 @@ import tempfile
 
 import pytest
 
+from emporium.admin.archive.outdated import expect_current_restore
+from emporium.admin.backup.object_store import open_target
 from emporium.core.storage.data_folder import FolderLock
 from emporium.core.storage.restore import placed_backup
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from tests.chart.test_pods import root  # noqa: F401 - a fixture
+from tests.support.in_memory.archived_shop import Shop
 from tests.support.store_journals import logs_with, write_store
 
 WHERE = ("-n", "shop", "--store", "bookstore-emporium")
@@ -74,6 +78,61 @@ def test_a_store_that_cannot_answer_is_replaced_only_with_consent(cluster, older
     """Its orders cannot be counted."""
     shutil.rmtree(cluster / "volumes")
     assert "cannot be read" in run("restore", older, *WHERE, code=2) and is_untouched(cluster)
+
+
+@pytest.fixture
+def outdated(cluster, tmp_path, run):
+    """A copy of tmp_path/archive without its last two orders. The volumes lack them too."""
+    shop, archive, copy = Shop(), tmp_path / "archive", tmp_path / "copy"
+    with open_target(str(archive)) as objects:
+        shop.sell_and_archive(objects, 3)
+        shutil.copytree(archive, copy)
+        shop.sell_and_archive(objects, 2)
+    for path in cluster.glob("bookstore-emporium-*.json"):
+        path.write_text(path.read_text().replace('"bookstore"', '"shop"'))
+    run("restore", copy, "--yes", *WHERE)
+    (cluster / "calls").write_text("")
+    return copy
+
+
+def archive_to(cluster, target):
+    """Give the release an archive."""
+    variable = json.dumps({"name": "EMPORIUM_ARCHIVE", "value": str(target)})
+    path = cluster / "bookstore-emporium-catalog.json"
+    path.write_text(path.read_text().replace('"env": [', f'"env": [{variable}, '))
+
+
+def start_beside(cluster, archive):
+    """The check of a catalog pod's init container."""
+    expect_current_restore(str(archive), [cluster / "volumes/bookstore-emporium-catalog-0"], "")
+
+
+def test_archived_orders_are_counted_before_they_are_given_up(cluster, outdated, tmp_path, run):
+    """The volumes do not have them. After consent, the store starts without them."""
+    archive_to(cluster, tmp_path / "archive")
+    assert "2 orders" in run("restore", outdated, *WHERE, code=2) and is_untouched(cluster)
+    assert "2 orders" in run("restore", outdated, "--yes", *WHERE)
+    start_beside(cluster, tmp_path / "archive")
+
+
+@pytest.mark.parametrize("how", ["missing", "corrupt"])
+def test_an_unreadable_archive_is_named_before_the_question(cluster, outdated, tmp_path, run, how):
+    """It may have any number of orders."""
+    archive = tmp_path / "archive"
+    archive_to(cluster, archive)
+    for path in archive.rglob("*.gz"):
+        path.write_bytes(b"")
+    if how == "missing":
+        shutil.rmtree(archive)
+    assert f"{archive} cannot be read" in run("restore", outdated, *WHERE, code=2)
+    assert is_untouched(cluster)
+
+
+@pytest.mark.usefixtures("outdated")
+def test_an_archive_that_was_not_named_still_stops_the_store(cluster, tmp_path):
+    """The release had no archive at the time of the restore."""
+    with pytest.raises(LocalError, match="2 orders"):
+        start_beside(cluster, tmp_path / "archive")
 
 
 def change_header(path, **fields):

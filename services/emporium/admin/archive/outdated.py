@@ -63,6 +63,17 @@ def expect_current_at_new_target(target: str, directories: Sequence[Path], resto
     _expect_none(target, gaps, restore)
 
 
+def archived_after(target: str, directory: Path) -> list[str]:
+    """Describe the archived changes that a catalog replica's restored state lacks, one history per
+    line. Raises LocalError or JournalError if that cannot be determined."""
+    with open_target(target) as objects:
+        survey = _complete_survey(objects)
+        # Other credentials or another endpoint may lead to an empty bucket of the same name.
+        if not survey.tips:
+            raise LocalError("no history was found")
+        return list(_gaps(survey, RowsOfFile(directory / RESTORED_ROWS)))
+
+
 def _needs_check(header: Path) -> bool:
     """Whether this header of a restored state exists, and names a group as its source. If it names
     a history instead, the operator has chosen that point of an archive (see `read_archive`)."""

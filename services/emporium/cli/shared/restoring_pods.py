@@ -5,12 +5,14 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from emporium.admin.archive.outdated import archived_after
 from emporium.admin.backup import pods, release_data, store_backup
 from emporium.admin.backup.store_backup import StoreBackup
 from emporium.admin.inspect.rules import broken_rules
 from emporium.cli.selection import release
 from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
+from emporium.core.ops.errors import JournalError
 from emporium.core.ops.terminal import plural
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -24,10 +26,14 @@ def replace_data(
     """Count the loss, ask, replace the data, and wait until the store sells. Raises LocalError."""
     warn = partial(console.line, style="yellow")
     store = release.find(arguments, console.progress)
-    restored = release_data.prepare(store, backup, arguments.file, scratch / "restored")
     archive = pods.archive_of(store.statefulset("catalog"))
+    restored = release_data.prepare(
+        store, backup, arguments.file, scratch / "restored", confirms_archive=bool(archive)
+    )
     current = release_data.pulled(store, scratch / "current", warn)
-    loss = _loss(current, backup, archive)
+    loss = _loss(current, backup)
+    if archive:
+        loss += f"\n{_archived_loss(archive, restored)}"
     if arguments.yes:
         warn(loss)
     else:
@@ -49,16 +55,30 @@ def replace_data(
     )
     if archive:
         console.line(
-            f"{archive} keeps any discarded orders in its old history. Reconcile them, and move"
-            " that history away, or the store cannot restore itself after a loss; see"
+            f"If {archive} has discarded orders in an old history, reconcile them and move that"
+            " history away, or the store cannot restore itself after a loss; see"
             " docs/operating/restore.md#histories."
         )
 
 
-def _loss(current: StoreFolder, backup: StoreBackup, archive: str) -> str:
-    """Describe what the restore discards. The store sells until it stops, so that is never known to
-    be nothing."""
-    dropped = store_backup.dropped_by(current, backup) or "the store has no later sales"
+def _loss(current: StoreFolder, backup: StoreBackup) -> str:
+    """Describe what the restore discards of the volumes. The store sells until it stops, so that is
+    never known to be nothing."""
+    dropped = store_backup.dropped_by(current, backup) or "the volumes have no later sales"
     text = f"{dropped[0].upper()}{dropped[1:]}."
-    text += " The restore stops the store, and discards any order placed until then."
-    return f"{text} The newest orders stay in {archive}." if archive else text
+    return f"{text} The restore stops the store, and discards any order placed until then."
+
+
+def _archived_loss(archive: str, restored: StoreFolder) -> str:
+    """Describe what the restore gives up of the archive, which may be ahead of the volumes."""
+    try:
+        gaps = archived_after(archive, restored.replica("catalog-0"))
+    except (LocalError, JournalError) as error:
+        return (
+            f"The archive {archive} cannot be read from this machine: {error}\nIt may have orders"
+            " that the volumes lack. The store will lose them too, and sell their stock again."
+        )
+    if not gaps:
+        return f"The archive {archive} has no later changes of the backup's store."
+    loss = f"The store will lose these changes in {archive}, and sell their stock again:"
+    return "\n  ".join([loss, *gaps])
