@@ -26,9 +26,13 @@ ROOT: Final = Path(__file__).resolve().parents[2]
 ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
 USES: Final = {**{role: role for role in ROLES}, "archive": "client"}
 """The role whose image each kind of container runs. The archivers and the catalog's init container
-run the client's image under a tag of their own, which ignores `_NOT_ARCHIVE`. Otherwise a change to
-the order role would restart the catalog."""
+run the client's image under a tag of their own, which ignores `_NOT_ARCHIVE`. Otherwise every
+change to the order role would restart the catalog."""
 _NOT_ARCHIVE: Final = ("services/emporium/lab/", "services/emporium/roles/order/")
+_ORDER_STATE: Final = tuple(
+    f"services/emporium/roles/order/{name}.py" for name in ("__init__", "state_machine", "totals")
+)
+"""The part of `_NOT_ARCHIVE` that a restore runs."""
 PLATFORMS: Final = ("linux/amd64", "linux/arm64")
 DOCKERFILE: Final = Path("images/Dockerfile")
 NEEDED: Final = ("services/emporium", "requirements", "images", "LICENSE", "pyproject.toml")
@@ -144,7 +148,11 @@ def content_inputs() -> dict[str, list[str]]:
     """For each of USES, the files whose change replaces its pods. Raises ToolError."""
     names = _names()
     inputs = {use: _copied_by([role], names) for use, role in USES.items()}
-    inputs["archive"] = [name for name in inputs["archive"] if not name.startswith(_NOT_ARCHIVE)]
+    inputs["archive"] = [
+        name
+        for name in inputs["archive"]
+        if name in _ORDER_STATE or not name.startswith(_NOT_ARCHIVE)
+    ]
     return inputs
 
 

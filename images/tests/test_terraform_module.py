@@ -5,7 +5,6 @@ ECR and the Docker engine are fakes: a push records the build definition that Bu
 
 import json
 import os
-import re
 import shutil
 import subprocess
 
@@ -136,13 +135,12 @@ def test_a_change_to_one_role_keeps_the_other_roles_tags(root, tf):
 
 def test_no_roles_tag_ignores_code_that_its_image_has(root, tf):
     """Terraform does not read the Dockerfile's stages."""
-    (root / MODULE / "test.tf").write_text('output "ignored" { value = local.ignored }')
+    (root / MODULE / "test.tf").write_text('output "covered" { value = local.content_hashes }')
     tf("apply", "-auto-approve", PUSHED=" ".join(ROLES))
-    ignored = json.loads(tf("output", "-json", "ignored"))
+    covered = json.loads(tf("output", "-json", "covered"))
     for use, names in content_inputs().items():
-        assert not [
-            name for name in names if re.match(f"services/emporium/({ignored[use]})/", name)
-        ]
+        code = {name for name in names if name.startswith("services/emporium/")}
+        assert not code - covered[use].keys(), use
 
 
 def test_a_missing_tool_fails_the_plan(root, tf):

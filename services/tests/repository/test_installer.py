@@ -20,6 +20,7 @@ from emporium_images._install.target import Target
 
 from emporium.core.ops.config import settings
 from emporium_tools.errors import ToolError
+from tests.support.repository import package_modules
 
 TAG = "0.5.0-abc"
 TARGET = Target("any", "shop", "shop")
@@ -744,6 +745,19 @@ def test_a_change_retags_only_the_roles_that_run_it(tmp_path, monkeypatch, packa
     (tmp_path / "services/emporium" / package).mkdir(parents=True)
     (tmp_path / "services/emporium" / package / "code.py").touch()
     assert {use for use, tag in source.content_tags([]).items() if tag != before[use]} == changed
+
+
+def test_the_archive_tag_covers_the_code_that_its_containers_import():
+    """Otherwise a restore after a disaster would run code from before a fix."""
+    by_name = {module.name: module for module in package_modules()}
+    names = ["emporium.admin._archiver", "emporium.admin._restore_replica"]
+    for name in names:
+        imported = {each.module for each in by_name[name].imports()} | {name.rpartition(".")[0]}
+        names += (imported & by_name.keys()) - {*names}
+    files = {by_name[name].path.relative_to(source.ROOT).as_posix() for name in names}
+    covered = set(source.content_inputs()["archive"])
+    assert not files - covered
+    assert "services/emporium/roles/order/service.py" not in covered
 
 
 def test_kind_up_upgrades_the_release_of_earlier_versions(tools):

@@ -18,7 +18,7 @@ locals {
   tag     = "${local.version}-${substr(local.digest, 0, 12)}-${var.architecture}"
 
   # The packages that each image lacks. `archive` is the client's image in the archivers and in the
-  # catalog's init container, which a change to the order role must not restart.
+  # catalog's init container, which a change to the order service must not restart.
   tools    = "admin|cli|client|lab|local|testing"
   replicas = "core/(migrations|node|storage)"
   ignored = {
@@ -29,11 +29,15 @@ locals {
     client   = "cli|testing|roles/(cache|frontend)"
     archive  = "cli|lab|testing|roles/(cache|frontend|order)"
   }
-  content_digests = {
-    for use, packages in local.ignored : use => sha256(jsonencode({
-      for name, hash in local.hashes : name => hash if !can(regex("^services/emporium/(${packages})/", name))
-    }))
+  # The part of the order role that a restore runs.
+  order_state = formatlist("services/emporium/roles/order/%s.py", ["__init__", "state_machine", "totals"])
+  content_hashes = {
+    for use, packages in local.ignored : use => {
+      for name, hash in local.hashes : name => hash
+      if !can(regex("^services/emporium/(${packages})/", name)) || (use == "archive" && contains(local.order_state, name))
+    }
   }
+  content_digests = { for use, hashes in local.content_hashes : use => sha256(jsonencode(hashes)) }
   # The registry's lifecycle policy recognizes these tags by the word after the version.
   content_tags = {
     for use, digest in local.content_digests :
