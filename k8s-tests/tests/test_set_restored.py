@@ -144,7 +144,15 @@ def test_a_store_that_cannot_start_is_saved_and_restored(empty: Shop, tmp_path: 
     with empty.evidence_of_failure():
         empty.operate("buy", "4:1")
         saved = empty.orders()
+        groups = (f"{STORE}-catalog", f"{STORE}-order")
+        empty.kubectl.text("scale", "statefulset", *groups, "--replicas=0")
+
+        def stopped(group: str) -> bool:
+            return not empty.kubectl.get("statefulset", group)["status"].get("replicas")
+
+        wait_until("the groups stop", READY_S, lambda: all(map(stopped, groups)))
         empty.helm.raw("upgrade", "shop", str(CHART), "--reuse-values", "--set=mode=raft")
+        wait_until("the pods exist", READY_S, lambda: not any(map(stopped, groups)))
 
         def crashes(role: str) -> bool:
             status = empty.kubectl.get("pod", f"{STORE}-{role}-0")["status"]

@@ -43,6 +43,31 @@ no command that erases data, because a pasted command may reach another cluster.
 {{- fail (join "\n" $lines) -}}
 {{- end }}
 
+{{/* A replica in another mode cannot start, so the rollout would hang with that replica down. The
+ready pods show the group's mode, which during a rollout may not be that of their StatefulSet. A
+stopped group may get another mode for a restore, and a lone replica without a volume starts anew. */}}
+{{- define "emporium.checkModes" -}}
+{{- range $role := list "catalog" "order" -}}
+{{- $own := dict "root" $ "role" $role -}}
+{{- $installed := include "emporium.installed" $own | fromJson -}}
+{{- if and $installed.ready (or $installed.persistent (gt (int $installed.size) 1)) -}}
+{{- $old := ternary "" $installed.env.EMPORIUM_MODE $installed.rolling -}}
+{{- range until (ternary (int $installed.pods) 0 $installed.rolling) -}}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" (include "emporium.roleName" $own) .) -}}
+{{- $ready := false -}}
+{{- range dig "status" "conditions" list $pod }}{{ if eq .type "Ready" }}{{ $ready = eq .status "True" }}{{ end }}{{ end -}}
+{{- range ternary (dig "spec" "containers" list $pod) list $ready -}}
+{{- range .env }}{{ if eq .name "EMPORIUM_MODE" }}{{ $old = .value }}{{ end }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- $new := (index $.Values $role).mode | default $.Values.mode -}}
+{{- if and $old (ne $old $new) -}}
+{{- fail (printf "the %s group would get mode %s, but it runs in mode %s, which only a restore can change. Nothing was changed. To keep the store, add --set %s.mode=%s; to change the mode, see docs/operating/scaling.md#changing-the-mode-or-the-lease-duration" $role $new $old $role $old) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* The oldest release whose images run with this chart, and beside this release's images. */}}
 {{- define "emporium.oldestRelease" -}}
 0.7.0
