@@ -26,6 +26,7 @@ from emporium.core.ops.config.csv_directory import csv_directory, output_directo
 from emporium.core.ops.config.settings import ReplicaSettings
 from emporium.core.ops.errors import JournalError
 from emporium.core.ops.files import JOURNAL, RESTORE, replace_file
+from emporium.core.ops.paths import exists
 from emporium.core.replication.wire import Unsupported
 from emporium.core.storage.decimals_file import DECIMALS_FILE, stored_decimals
 from emporium.core.storage.restore import placed_backup
@@ -76,6 +77,16 @@ def prepare_directory(settings: ReplicaSettings, like: str) -> None:
         settings.name, settings.edition, like, output, decimals, settings.mode, settings.dialect
     )
     replace_file(data / SERVICE_FILE, json.dumps(msgspec.to_builtins(record)) + "\n")
+
+
+def formed_mode(data: Path) -> str:
+    """The mode of the group that a stopped replica has joined; empty if that is unknown."""
+    if _in_use(data) or not exists(data / JOURNAL):
+        return ""
+    contents = read_log(data.name, data).contents
+    if contents is None or contents.bootstrap is None:
+        return ""
+    return str(json.loads(contents.bootstrap.command)["mode"])
 
 
 def _in_use(data: Path) -> bool:

@@ -9,9 +9,10 @@ import argparse
 import os
 import sys
 import time
+from pathlib import Path
 from typing import Any, Final
 
-from emporium.admin.inspect.standalone import DEFAULT_ROOT, prepare_directory
+from emporium.admin.inspect.standalone import DEFAULT_ROOT, formed_mode, prepare_directory
 from emporium.admin.local_store.environment import check_settings, preset_environment
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.option_groups import COURSE, SHORT_USAGE, TOPICS, topic_of
@@ -74,6 +75,10 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
     if role in GROUPS and not environ.get(DATA_DIR.variable):
         replica = ID.kind.parse(environ.get(ID.variable) or ID.default)
         environ[DATA_DIR.variable] = str(DEFAULT_ROOT / f"{role}-{replica}")
+    mode = f"{PREFIX}{role.upper()}_MODE"
+    if mode in designed and mode not in os.environ | given:
+        # A group keeps its mode, which may be that of an earlier release's preset.
+        environ[mode] = formed_mode(Path(environ[DATA_DIR.variable])) or designed[mode]
     names = {each.variable: option_of(each) for each in SETTINGS.values()}
     from_outside = {name for name in names if environ.get(name) and not given.get(name)}
     found = check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})

@@ -15,6 +15,8 @@ from emporium.core.ops.files import JOURNAL
 from emporium.editions import designs, find_edition
 from emporium.editions.design_names import PRESETS, number_of
 from emporium.local import ports
+from emporium.local.folder import StoreFolder
+from tests.support.store_journals import logs_with, write_store
 
 
 @pytest.fixture
@@ -98,6 +100,19 @@ def test_like_gives_the_order_mode_of_the_design(design, mode, tmp_path, monkeyp
     monkeypatch.setattr(os, "execve", lambda *given: sys.exit(given[2]["EMPORIUM_ORDER_MODE"]))
     with pytest.raises(SystemExit, match=mode):
         cli.main(["order", "--like", design, f"--data={tmp_path}"])
+
+
+@pytest.mark.usefixtures("free_ports")
+def test_a_formed_group_keeps_its_mode_under_like(tmp_path, monkeypatch):
+    """The preset may have had another mode then. A start in a wrong mode changes nothing."""
+    folder = StoreFolder(tmp_path)
+    write_store(folder, logs_with(1))
+    monkeypatch.setattr(os, "execve", lambda *given: sys.exit(given[2]["EMPORIUM_ORDER_MODE"]))
+    words = ["order", "--like=raft-toy-store", f"--data={folder.replica('order-0')}"]
+    with pytest.raises(SystemExit, match="raft"):
+        cli.main([*words, "--order-mode=raft"])
+    with pytest.raises(SystemExit, match="primary-backup"):
+        cli.main(words)
 
 
 @pytest.fixture

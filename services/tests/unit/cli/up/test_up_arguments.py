@@ -9,6 +9,7 @@ from emporium.cli import main as cli
 from emporium.cli.up import arguments as up_arguments
 from emporium.core.ops.config import settings
 from emporium.core.ops.config.arguments import whole_number
+from emporium.core.ops.files import JOURNAL
 from emporium.local import layout
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, write_json
@@ -190,6 +191,16 @@ def test_a_table_of_items_that_doesnt_exist_is_made(tmp_path: Path) -> None:
     assert requested(tmp_path, "--edition", "toys", "--items", str(table)).items == found.items
     with pytest.raises(LocalError, match="No such file"):
         requested(tmp_path, "--items", str(tmp_path / "books.csv"))
+
+
+def test_a_store_keeps_the_mode_that_its_preset_had(tmp_path: Path) -> None:
+    """Earlier releases formed this preset's order group in mode `raft`."""
+    store = {"edition": "toys", "like": "raft-toy-store", "catalog": 1, "order": 3}
+    folder = StoreFolder(tmp_path)
+    folder.replica("order-0").mkdir(parents=True)
+    (folder.replica("order-0") / JOURNAL).touch()
+    write_json(folder.store_file, store | {"order_mode": "raft"})
+    assert requested(tmp_path, "--like", "raft-toy-store").plan.modes()["order"] == "raft"
 
 
 def test_like_with_numbers(tmp_path: Path) -> None:
