@@ -14,7 +14,7 @@ UNCLEAR: Final = "the difference is within the spread"
 TOO_FEW: Final = "there are too few runs to compare them"
 MAX_CLIENT_SHARE: Final = 0.2
 """A client whose CPU time exceeds this fraction of a hit's latency hides the cache's effect."""
-CLIENT_TOO_SLOW: Final = "That is over a fifth, so the client hides part of the cache's effect."
+CLIENT_TOO_SLOW: Final = "That is over a fifth, so a hit's latency overstates the store's part."
 SPREAD: Final = f"""Parentheses and error bars show the spread, which is the range over the runs. A
     difference is stated only if two ranges of at least {MIN_RUNS} runs do not overlap."""
 

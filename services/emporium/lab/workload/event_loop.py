@@ -20,7 +20,7 @@ sleeps until that time."""
 type Steps[T] = Generator[Wait, None, T]
 
 TICK_S: Final = 0.05
-"""The interval at which socket timeouts are checked."""
+"""The default interval at which socket timeouts are checked."""
 
 
 def sleep(seconds: float) -> Steps[None]:
@@ -28,10 +28,10 @@ def sleep(seconds: float) -> Steps[None]:
     yield None, 0, time.monotonic() + seconds
 
 
-def run(clients: Iterable[Steps[None]], until: float = math.inf) -> None:
+def run(clients: Iterable[Steps[None]], until: float = math.inf, tick_s: float = TICK_S) -> None:
     """Run coroutines until all have returned, or until a monotonic time."""
     with selectors.DefaultSelector() as selector:
-        _Loop(selector).run(clients, until)
+        _Loop(selector).run(clients, until, tick_s)
 
 
 class _Loop:
@@ -40,10 +40,10 @@ class _Loop:
         self._waiting: dict[Steps[None], tuple[selectors.SelectorKey, float]] = {}
         self._sleeping: list[tuple[float, int, Steps[None]]] = []  # a heap, by wake-up time
 
-    def run(self, clients: Iterable[Steps[None]], until: float) -> None:
+    def run(self, clients: Iterable[Steps[None]], until: float, tick_s: float) -> None:
         for client in clients:
             self._resume(client)
-        tick = time.monotonic() + TICK_S
+        tick = time.monotonic() + tick_s
         while (self._waiting or self._sleeping) and (now := time.monotonic()) < until:
             wake = min(tick, self._sleeping[0][0]) if self._sleeping else tick
             for key, _ in self._selector.select(wake - now):
@@ -51,7 +51,7 @@ class _Loop:
             while self._sleeping and self._sleeping[0][0] <= now:
                 self._resume(heapq.heappop(self._sleeping)[2])
             if now >= tick:
-                tick = now + TICK_S
+                tick = now + tick_s
                 for client in [each for each, (_, end) in self._waiting.items() if end <= now]:
                     self._resume(client, timed_out=True)
 

@@ -24,6 +24,9 @@ from emporium.lab.workload.customers import Attempt, Customer, CustomerSettings,
 from emporium.lab.workload.event_loop import Steps, sleep
 from emporium.lab.workload.generator import RECONNECT_S, TIMEOUT_S
 
+TICK_S = 1.0
+"""How often timeouts are checked. With slow storage, frequent checks would outnumber requests."""
+
 
 class _FastTransport:
     """A `customers.Transport` with a keep-alive connection to each frontend."""
@@ -114,5 +117,6 @@ def _run(
         ]
         event_loop.run(transport.connect() for transport in transports)
         used_s = time.thread_time()
-        event_loop.run(session(number, each) for number, each in enumerate(transports))
+        sessions = (session(number, each) for number, each in enumerate(transports))
+        event_loop.run(sessions, tick_s=TICK_S)
         return visit.report(time.thread_time() - used_s)
