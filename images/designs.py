@@ -160,7 +160,7 @@ def _stopping_on_error() -> Iterator[None]:
     try:
         yield
     except ToolError as error:
-        raise SiteError(str(error)) from None
+        raise SiteError(str(error).replace("`make install`", "`make designs`")) from None
 
 
 def _require_context(name: str) -> None:
