@@ -66,7 +66,9 @@ class OnCluster:
             include no network outside the cluster. The stores with and without a cache are measured
             one after the other, so the spread does not cover a change of the cluster's load between
             them. A store that has passed its tests is also measured. A crash is a pod's deletion
-            without a grace period, which leaves the process up to two seconds after SIGTERM."""
+            without a grace period, which leaves the process up to two seconds after SIGTERM. A
+            leader uses them to hand over, so its kill costs less here than the SIGKILL in a report
+            from one machine."""
 
     def test(self, design: str, names: Sequence[str], directory: Path, console: Console) -> None:
         """See `Site`."""
