@@ -13,6 +13,7 @@ from emporium.admin.inspect.findings import Finding
 from emporium.client.shops import shop_of
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.checkers.history import Recorder
+from emporium.lab.checkers.stray_orders import OrderAttempts
 from emporium.lab.cluster.port import Cluster, DeadlinePassedError, MemberStatus
 from emporium.lab.faults.runner import Deadlines, FaultRunner, Outage
 from emporium.lab.report.results import ScenarioResult
@@ -81,6 +82,14 @@ class ScenarioContext(FaultRunner):
         self.items_with_holds: set[str] = set()
         # By the name of a check: the items that other clients must leave alone for it to hold.
         self.assumed_untouched: dict[str, Collection[str]] = {}
+        # By the name of a check: the item that other clients must not order during this scenario.
+        self.assumed_unordered: dict[str, str] = {}
+        # For the order requests that the history lacks: what they asked for, and the paths of those
+        # that were served on an order route without creating an order.
+        self.attempts = OrderAttempts()
+        self.served_without_order: list[str] = []
+        # By process, when the scenario began: the requests that could have created an order.
+        self.order_requests_before: dict[tuple[str, str], int] = {}
         # The status of each killed replica before the kill, by name.
         self.memory = {} if memory is None else memory
 

@@ -8,11 +8,22 @@ import contextlib
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from emporium.lab.checkers.stray_orders import requests_without_order
 from emporium.lab.cluster.port import FaultInjectionError
 from emporium.lab.scenarios.context import ScenarioContext
 
 _MONITORING: Final = "/v1/cluster"
 """The prefix of the routes that do not touch items or orders."""
+CACHE_ROUTES: Final = (
+    *("/products", "/stocks", "/rm", "/invalidate"),
+    *("/v1/item", "/v1/availability", "/v1/sales"),
+)
+"""The prefixes of the routes that use a market design's cache. An order does not: it only
+invalidates its own item."""
+_ORDER_ROUTES: Final = frozenset(
+    ("/v1/orders", "/orders", "/orders/", "/orders/<number_or_name>", "/order")
+) | {"/buy", "/buy/<number>"}
+"""The routes that create orders. The counters do not tell methods apart, so they include reads."""
 
 
 class Traffic(NamedTuple):
@@ -27,16 +38,41 @@ class Traffic(NamedTuple):
         return self.requests > earlier.requests or self.rows > earlier.rows
 
 
-def requests(context: ScenarioContext) -> int:
-    """The number of requests that the frontends have served; 0 unless the store is shared."""
+def requests(context: ScenarioContext, prefixes: tuple[str, ...] = ("",)) -> int:
+    """The number of requests that the frontends have served on the routes with these prefixes; 0
+    unless the store is shared."""
     if not context.options.shared:
         return 0
     return sum(
         count
         for frontend in context.replicas("frontend")
         for route, count in context.cluster.request_counts(frontend.name).items()
-        if not route.startswith(_MONITORING)
+        if route.startswith(prefixes) and not route.startswith(_MONITORING)
     )
+
+
+def order_requests(context: ScenarioContext) -> dict[tuple[str, str], int]:
+    """The requests on the routes that create orders, by the role and identity of each process."""
+    return {
+        (role, f"{each.name} {each.process or each.pid}"): sum(
+            count
+            for route, count in context.cluster.request_counts(each.name).items()
+            if route in _ORDER_ROUTES
+        )
+        for role in ("frontend", "order")
+        for each in context.replicas(role)
+    }
+
+
+def most_orders(context: ScenarioContext) -> int | None:
+    """The number of orders that the requests since the scenario began can have created. None if a
+    frontend has ended, and its counters with it."""
+    before, now = context.order_requests_before, order_requests(context)
+    if any(role == "frontend" for role, _ in before.keys() - now.keys()):
+        return None
+    served = sum(max(0, count - before.get(process, 0)) for process, count in now.items())
+    own = len(context.served_without_order) + requests_without_order(context.recorder.operations())
+    return served - own
 
 
 def traffic(context: ScenarioContext) -> Traffic:
@@ -54,12 +90,18 @@ def traffic(context: ScenarioContext) -> Traffic:
     return Traffic(requests(context) - sent, rows - ordered)
 
 
-def skip_disturbed_checks(context: ScenarioContext, written: Collection[str]) -> None:
-    """Skip each failed check that assumed that others leave one of the `written` items alone."""
+def skip_disturbed_checks(
+    context: ScenarioContext, written: Collection[str], ordered: Collection[str]
+) -> None:
+    """Skip each failed check that assumed that others leave an item alone. They have changed the
+    `written` items during the run, and bought or sold the `ordered` ones during this scenario."""
     result = context.result
     for findings in (result.checks, result.evidence):
         for found in [each for each in findings if not each.passed]:
-            assumed = context.assumed_untouched.get(found.name, ())
-            if item := next((each for each in assumed if each in written), ""):
+            items = [
+                each for each in context.assumed_untouched.get(found.name, ()) if each in written
+            ]
+            items += [each for each in ordered if each == context.assumed_unordered.get(found.name)]
+            if items:
                 findings.remove(found)
-                result.skipped[found.name] = f"other clients ordered or changed item {item}"
+                result.skipped[found.name] = f"other clients ordered or changed item {items[0]}"

@@ -25,6 +25,7 @@ CHECKED = "orders"
 KINDS_FIGURE = "checked"
 """The key in `result.figures` for the number of orders of each kind."""
 OTHERS_FIGURE = "orders_of_others"
+REQUESTED = "no more orders than requests"
 
 
 def stock_before(context: ScenarioContext, audit: StoreAudit) -> Digest:
@@ -33,6 +34,8 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> Digest:
     if has_carts(context):
         with context.operator() as store:
             audit.feed.begin(store)
+    if context.options.shared:  # first, so that the request of each later order is counted
+        context.order_requests_before = other_clients.order_requests(context)
     return _newest(read_digests(context, ["catalog"]))
 
 
@@ -45,6 +48,8 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
     `context`. `before` comes from `stock_before`."""
     history = context.recorder.operations()
     context.result.checks.append(replicas_equal(context))
+    # This precedes the listing of the orders, which would count as order requests.
+    surplus = _orders_without_request(context, before) if context.options.shared else 0
     carts = has_carts(context) or any("lines" in each.request for each in history)
     with context.operator() as store:
         reading = audit.read(context, store, has_feed=carts)
@@ -53,15 +58,43 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
     _report_kinds(context, Tally(history), carts=carts)
     new = [order for order in reading.orders if order.number > before.length]
     context.result.figures[CHECKED] = len(new)
+    own = {each.request_id for each in history}
+    unknown = [each for each in new if each.request_id not in own]
+    if context.attempts.terms:
+        context.result.checks.append(context.attempts.check(unknown))
     if context.options.shared:
-        own = {each.request_id for each in history}
-        foreign = [each for each in new if each.request_id not in own]
+        foreign = [each for each in unknown if not context.attempts.may_have_caused(each)]
         context.result.figures[OTHERS_FIGURE] = len(foreign)
-        written = audit.feed.written_by_others
+        ordered, written = {each.item for each in foreign}, audit.feed.written_by_others
         if not carts:
-            written |= {each.item for each in foreign}
-            written |= _restocked_by_others(history, before, _newest(reading.digests))
-        other_clients.skip_disturbed_checks(context, written)
+            written |= ordered | _restocked_by_others(history, before, _newest(reading.digests))
+        if unknown and surplus:
+            context.check(REQUESTED, passed=False, detail=f"{surplus} too many")
+            return
+        if surplus is not None:
+            context.check(REQUESTED, passed=True)
+        elif foreign:
+            context.result.skipped[REQUESTED] = (
+                "a frontend's restart has reset its request counters"
+            )
+        other_clients.skip_disturbed_checks(context, written, ordered)
+
+
+def _orders_without_request(context: ScenarioContext, before: Digest) -> int | None:
+    """The number of new orders that no client can have requested, or None if that is unknown."""
+    surplus: int | None = None
+
+    def is_explained() -> bool:
+        """A request is counted a moment after its order exists."""
+        nonlocal surplus
+        new = _newest(read_digests(context, ["catalog"])).length - before.length
+        most = other_clients.most_orders(context)
+        surplus = None if most is None else max(0, new - most)
+        return not surplus
+
+    with contextlib.suppress(DeadlinePassedError):  # the caller reports the surplus
+        context.cluster.wait_until(is_explained, context.options.settle_s, REQUESTED)
+    return surplus
 
 
 def _check_ledger(

@@ -1,6 +1,7 @@
 """The designs' own tests pass on their stores, and fail when the tested behavior is broken."""
 
 import argparse
+import contextlib
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +18,7 @@ from emporium.lab.report.results import PASSED
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.needs import Needs
+from tests.support.other_clients import other_clients
 from tests.support.repository import ROOT
 
 pytestmark = [pytest.mark.local, pytest.mark.timeout(600)]
@@ -27,6 +29,13 @@ BUGS = ROOT / "services/tests/support/design_bugs"
 def store_of(design: str, output: Path):
     """A temporary store of the design."""
     return design_store(argparse.Namespace(like=design, cache=None, mode={}), output)
+
+
+def buyer_of_another_item(cluster):
+    """A client that only places orders, for an item that no test uses."""
+    with Client(cluster.frontends(), token=cluster.operator_token()) as operator:
+        operator.create_item("other", price=5, stock=100_000, topic="other")
+    return other_clients(cluster, ["other"], lambda client, item, _: client.buy(item), 0.05)
 
 
 @pytest.mark.slow
@@ -44,10 +53,16 @@ def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(
+    "others", [contextlib.nullcontext, buyer_of_another_item], ids=["idle", "busy"]
+)
+@pytest.mark.parametrize(
     ("bug", "design", "test", "symptom"),
     [
         ("sells_as_buys", "stock-bazaar", "trade", "a sale increases the stock"),
         ("lenient_quantity", "toy-store", "invalid-input", "a negative quantity is rejected"),
+        ("duplicate_order", "toy-store", "trade", "no stray order"),
+        ("duplicate_order", "bookstore", "catalog-restart", "no more orders than requests"),
+        ("ignored_invalidation", "toy-store", "invalidation", "the route invalidates its item"),
         ("stale_cache", "stock-bazaar", "invalidation", "the order invalidates its item"),
         ("stale_cache", "toy-store", "restock", "the restock invalidates the toy"),
         ("no_restock", "toy-store", "restock", "the toy can be bought again"),
@@ -62,7 +77,7 @@ def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
         ("no_catch_up", "replicated-bookstore", "backup-recovery", "catalog-1"),
     ],
 )
-def test_a_bug_fails_its_test(bug, design, test, symptom, tmp_path: Path, monkeypatch) -> None:
+def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monkeypatch) -> None:
     """The store counts as shared, as in the Job, where a failure could be blamed on others."""
     started = tmp_path / "started"
     monkeypatch.setenv("PYTHONPATH", str(BUGS))
@@ -70,7 +85,7 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, tmp_path: Path, monkey
     monkeypatch.setenv("STORE_STARTED", str(started))
     monkeypatch.setattr(Needs, "unmet", lambda *_: "")  # a bug may show in the store's status
     options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15)
-    with store_of(design, tmp_path) as cluster:
+    with store_of(design, tmp_path) as cluster, others(cluster):
         started.touch()
         (result,) = runner.run(cluster, [test], tmp_path, print, options).results
     failed = [each.name for each in result.checks + result.evidence if not each.passed]

@@ -1,6 +1,7 @@
 """With this directory on PYTHONPATH, the store has the bug that DESIGN_BUG names."""
 
 import os
+import uuid
 from pathlib import Path
 
 import msgspec
@@ -12,7 +13,9 @@ from emporium.core.replication.log.follower import Follower
 from emporium.core.replication.log.log_writer import LogWriter
 from emporium.editions.market import routes_requests
 from emporium.roles.catalog.items.inventory import Inventory
+from emporium.roles.frontend.api.routes import purchasing
 from emporium.roles.frontend.routing.picker import Picker
+from emporium.roles.frontend.routing.reading import Reader
 from emporium.roles.frontend.routing.view import ClusterView
 from emporium.roles.order import known_orders
 
@@ -26,7 +29,30 @@ def sells_as_buys():
 def lenient_quantity():
     """A negative quantity loses its sign."""
     parse = routes_requests.quantity_of
-    routes_requests.quantity_of = lambda given: 1 if given.get("quantity") == -1 else parse(given)
+
+    def without_sign(given):
+        value = given.get("quantity")
+        return -value if isinstance(value, int) and value < 0 else parse(given)
+
+    routes_requests.quantity_of = without_sign
+
+
+def duplicate_order():
+    """The frontend submits each order again, under a new key."""
+    submit = purchasing.submit
+
+    async def submit_twice(dependencies, purchase, *given, **named):
+        result = await submit(dependencies, purchase, *given, **named)
+        again = msgspec.structs.replace(purchase, request_id=str(uuid.uuid4()))
+        await submit(dependencies, again, *given, **named)
+        return result
+
+    purchasing.submit = submit_twice
+
+
+def ignored_invalidation():
+    """The invalidation route drops nothing."""
+    Reader.drop_copies = lambda *_: True
 
 
 def stale_cache():
@@ -104,6 +130,8 @@ def no_detection():
 BUGS = (
     sells_as_buys,
     lenient_quantity,
+    duplicate_order,
+    ignored_invalidation,
     stale_cache,
     no_restock,
     fifo_cache,

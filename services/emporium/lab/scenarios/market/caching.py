@@ -8,7 +8,7 @@ from functools import partial
 from emporium.admin.inspect.digests import Digest
 from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
-from emporium.lab.scenarios.market.customer import STOCK, Customer, until_undisturbed
+from emporium.lab.scenarios.market.customer import SMALL, STOCK, Customer, until_undisturbed
 from emporium.lab.scenarios.market.formats import RAFT_TOYS
 from emporium.lab.scenarios.needs import LRU_ENTRIES
 from emporium.lab.scenarios.transcript import FRONTEND
@@ -35,12 +35,12 @@ def _disturbed(customer: Customer, lookups: Sequence[Lookup]) -> bool:
     lapses on a busy machine, and other clients' lookups add and evict entries."""
     wrong = [each for each in lookups if each.found != each.expected]
     lost = any(each.expected[1] and not each.found[1] for each in wrong)
-    return lost or (bool(wrong) and customer.others_active())
+    return lost or (bool(wrong) and customer.others_used_cache())
 
 
 def _judge(context: ScenarioContext, customer: Customer, lookups: Sequence[Lookup]) -> None:
     """Add the checks. A wrong stock is not excused by other clients' lookups."""
-    beside_others = customer.others_active()
+    beside_others = customer.others_used_cache()
     for each in lookups:
         (stock, hit), passed = each.found, each.found == each.expected
         if not passed and stock == each.expected[0] and beside_others:
@@ -83,10 +83,10 @@ def invalidation(context: ScenarioContext) -> None:
         ]
         customer.look_up(other)
         say("The frontend does not see this order, so only the catalog can invalidate the entry.")
-        customer.order(item, 1, to=context.primary("order").name)
+        customer.order(item, SMALL, to=context.primary("order").name)
         lookups += [
-            _look_up(customer, "the order invalidates its item", item, STOCK - 1, MISS),
-            _look_up(customer, "the new stock is cached", item, STOCK - 1, HIT),
+            _look_up(customer, "the order invalidates its item", item, STOCK - SMALL, MISS),
+            _look_up(customer, "the new stock is cached", item, STOCK - SMALL, HIT),
             _look_up(customer, "the other item stays cached", other, STOCK, HIT),
         ]
         say("The design's invalidation route drops an entry too.")
@@ -98,7 +98,7 @@ def invalidation(context: ScenarioContext) -> None:
     _judge(context, customer, lookups)
     item, catalog = lookups[0].item, context.primary("catalog").name
     read = f"query_by_item,{item}"
-    lines = [read, f"update,{item},na,-1", read]
+    lines = [read, f"update,{item},na,-{SMALL}", read]
     check = "the catalog is queried again after the order"
     context.transcript.expect_activity(check, catalog, f",{item}(,|$)", lines)
     _check_frontend_log(context, item, ["cache_hit", "invalidate_cache", "cache_miss"])
@@ -126,20 +126,23 @@ def restock(context: ScenarioContext) -> None:
 
     lookups = until_undisturbed(context, attempt, restocked_early)
     item = lookups[0].item
-    with context.operator() as operator, contextlib.suppress(DeadlinePassedError):  # judged below
+    with contextlib.suppress(DeadlinePassedError):  # judged below
         context.cluster.wait_until(
-            lambda: operator.lookup(item, read="primary").stock,
+            lambda: customer.stored_stock(item),
             context.options.settle_s,
             f"{item} is restocked",
         )
     say("After the catalog's next periodic restock, the toy is on sale again.")
     lookups.append(_look_up(customer, "the restock invalidates the toy", item, rule.level, MISS))
     _judge(context, customer, lookups)
-    customer.check_orders("the toy can be bought again", [customer.order(item, 1)])
-    if customer.others_ordered(item):
-        return  # the toy may not have sold out
-    lines = [f"update,{item},na,{change}" for change in (-rule.level, rule.level, -1)]
+    again, check = customer.order(item, min(SMALL, rule.level)), "the toy can be bought again"
+    context.assumed_unordered[check] = item  # they may have left too few
+    customer.check_orders(check, [again])
+    if any(each.found != each.expected for each in lookups):
+        return  # the logs would repeat that result, which other clients may have caused
+    lines = [f"update,{item},na,{change}" for change in (-rule.level, rule.level, -again.quantity)]
     check = "the catalog logs the restock"
+    context.assumed_unordered[check] = item
     context.transcript.expect_activity(check, catalog, f"^update,{item},", lines)
     _check_frontend_log(context, item, ["cache_hit", "invalidate_cache", "cache_miss"])
 

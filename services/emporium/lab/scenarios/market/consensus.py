@@ -8,7 +8,14 @@ from itertools import permutations
 from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.scenarios.market.customer import STOCK, Customer, Placed, until_undisturbed
+from emporium.lab.scenarios.market.customer import (
+    MEDIUM,
+    SMALL,
+    STOCK,
+    Customer,
+    Placed,
+    until_undisturbed,
+)
 from emporium.lab.scenarios.market.order_replicas import check_caught_up, others
 from emporium.lab.scenarios.transcript import ELECTION
 
@@ -36,14 +43,14 @@ def no_majority(context: ScenarioContext) -> None:
     key = str(uuid.uuid4())
     with context.outage(isolation, *context.replicas("order")):
         transcript.say("The replicas are cut off from each other. The leader cannot commit.")
-        first = customer.post_order(item, 1, key=key)
+        first = customer.post_order(item, SMALL, key=key)
         context.check(
             "an order without a majority is not confirmed",
             first.status == HTTPStatus.SERVICE_UNAVAILABLE,
         )
         context.expect_evidence("no replica leads", lambda: context.leader("order") is None)
         transcript.say("The leader has stepped down. Another order fails, and has no effect.")
-        second = customer.post_order(item, 2)
+        second = customer.post_order(item, MEDIUM)
         context.check(
             "an order without a leader fails definitely",
             second.status == HTTPStatus.SERVICE_UNAVAILABLE and second.error.get("definite"),
@@ -51,8 +58,8 @@ def no_majority(context: ScenarioContext) -> None:
         _show_logs(context)
         transcript.show_events("order", ELECTION)
     transcript.say("The links are back. The client repeats its first order with the same key.")
-    customer.check_orders("the repeated order succeeds", [customer.order(item, 1, key=key)])
-    customer.check_stock("only that order was deducted, and only once", item, STOCK - 1)
+    customer.check_orders("the repeated order succeeds", [customer.order(item, SMALL, key=key)])
+    customer.check_stock("only that order was deducted, and only once", item, STOCK - SMALL)
 
 
 def log_repair(context: ScenarioContext) -> None:
@@ -68,9 +75,9 @@ def log_repair(context: ScenarioContext) -> None:
                 f"The leader, {leader.name}, is cut off from its followers. It appends an order"
                 " that it cannot commit, and a new leader writes other entries at that position."
             )
-            orders = [customer.order(item, 1)]
+            orders = [customer.order(item, SMALL)]
             context.wait_failover(outage)
-            orders.append(customer.order(item, 2))
+            orders.append(customer.order(item, MEDIUM))
             _show_logs(context)
             return context.replica(leader.name), orders
 
@@ -84,7 +91,7 @@ def log_repair(context: ScenarioContext) -> None:
     _show_logs(context)
     transcript.say(f"{old.name} returns both orders.")
     customer.check_orders("the repaired replica has both orders", orders, old.name)
-    customer.check_stock("each order was deducted once", orders[0].item, STOCK - 3)
+    customer.check_stock("each order was deducted once", orders[0].item, STOCK - SMALL - MEDIUM)
 
 
 def _uncommitted(replica: MemberStatus) -> bool:

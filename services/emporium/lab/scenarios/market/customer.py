@@ -2,6 +2,7 @@
 writes each request and response to the scenario's transcript."""
 
 import json
+import uuid
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -18,9 +19,13 @@ from emporium.lab.scenarios import other_clients
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
 from emporium.lab.scenarios.items import LOAD_TOPIC
 from emporium.lab.scenarios.market.formats import FORMATS
+from emporium.lab.scenarios.other_clients import CACHE_ROUTES
 from emporium.lab.scenarios.transcript import FRONTEND
 
-STOCK: Final = 100
+STOCK: Final = 1000
+SMALL, MEDIUM, LARGE = 31, 37, 41
+"""The quantities that the tests order. They are unusual, so that an order for one of them is known
+to come from a test, whatever its idempotency key."""
 PRICE: Final = 999
 TIMEOUT_S: Final = 30.0
 SHOWN_CHARACTERS: Final = 400
@@ -65,9 +70,8 @@ class Customer:
     def __init__(self, context: ScenarioContext) -> None:
         self._context = context
         self._invoked: dict[str, int] = {}  # when each idempotency key was first sent
-        self._sent: list[str] = []  # the paths of its requests to the frontend
+        self._sent: list[str] = []  # the paths of its requests to the frontend since `items`
         self._served_before = 0
-        self._orders_before = context.cluster.digest(context.primary("catalog").name)["length"]
         self.formats = FORMATS[context.cluster.dialect()]
         with context.operator() as operator:
             self._needs_token = any(operator.get("/v1/cluster")["access"].values())
@@ -90,7 +94,7 @@ class Customer:
         self._context.items_with_holds.update(names)
         self._context.transcript.watch()
         self._sent.clear()
-        self._served_before = other_clients.requests(self._context)
+        self._served_before = other_clients.requests(self._context, CACHE_ROUTES)
         return names
 
     def send(
@@ -121,6 +125,8 @@ class Customer:
         except requests.RequestException as error:
             self._context.transcript.write(request, f"← {connection_errors.describe(error)}")
             return Response(0)
+        if method == "GET" and path.startswith("/orders"):  # counted with the orders of that route
+            self._context.served_without_order.append(path)
         cache = got.headers.get("Cache-Status", "")
         cached = cache.endswith("; hit")
         note = " (cache hit)" if cached else " (cache miss)" if "fwd=miss" in cache else ""
@@ -140,6 +146,21 @@ class Customer:
         response = self.send("GET", self.formats.lookup + item)
         return response.parsed(self.formats.stock_in), response.cached
 
+    def stored_stock(self, item: str) -> int | None:
+        """An item's stock at the catalog's leader. The request is not in the transcript."""
+        self._sent.append(f"/v1/items/{item}")
+        with self._context.operator() as operator:
+            return operator.lookup(item, read="primary").stock
+
+    def post_malformed(self, body: Mapping[str, Any] | str) -> Response:
+        """Send an order that must have no effect, under a key that would reveal one."""
+        key = str(uuid.uuid4())
+        self._context.attempts.failed_keys.add(key)
+        response = self.send("POST", f"/orders?request_id={key}", body)
+        if response.status == requests.codes.bad_request:
+            self._context.served_without_order.append("/orders")
+        return response
+
     def post_order(
         self, item: str, quantity: int, side: str = BUY, *, to: str = FRONTEND, key: str = ""
     ) -> Response:
@@ -148,6 +169,8 @@ class Customer:
         invoked = history.now_ns()
         if key:
             invoked = self._invoked.setdefault(key, invoked)
+        attempts = self._context.attempts
+        attempts.terms.add((item, quantity))
         response = self.send("POST", path, self.formats.order_body(item, quantity, side), to=to)
         if number := response.parsed(self.formats.number_in):
             request = {"item": item, "quantity": quantity, "side": side}
@@ -157,6 +180,10 @@ class Customer:
             self._context.recorder.record(
                 order_operations.operation("Client0", side, request, invoked, outcome)
             )
+        elif 0 < response.status < requests.codes.server_error or response.error.get("definite"):
+            self._context.served_without_order.append(path)
+        elif not key:  # with a key, the test repeats the request
+            attempts.undecided.append((item, quantity))
         return response
 
     def order(
@@ -187,23 +214,13 @@ class Customer:
 
     def check(self, check: str, item: str, passed: object, detail: str = "") -> None:
         """Add a check that holds only if no other client orders `item`."""
-        if not passed and self.others_ordered(item):
-            self._context.result.skipped[check] = f"other clients ordered item {item}"
-        else:
-            self._context.check(check, passed, detail)
+        self._context.check(check, passed, detail)
+        self._context.assumed_unordered[check] = item
 
-    def others_ordered(self, item: str) -> bool:
-        """Whether another client of a shared store has ordered `item` during the scenario."""
-        if not self._context.options.shared:
-            return False
-        own = {each.request_id for each in self._context.recorder.operations()}
-        with self._context.operator() as operator:
-            orders = operator.orders(after=self._orders_before, item=item)
-        return any(each.request_id not in own for each in orders)
-
-    def others_active(self) -> bool:
-        """Whether the frontends of a shared store have served other clients since `items`."""
-        return other_clients.requests(self._context) - self._served_before > len(self._sent)
+    def others_used_cache(self) -> bool:
+        """Whether other clients of a shared store may have used the cache since `items`."""
+        served = other_clients.requests(self._context, CACHE_ROUTES) - self._served_before
+        return served > sum(path.startswith(CACHE_ROUTES) for path in self._sent)
 
 
 def until_undisturbed[T](

@@ -9,7 +9,7 @@ from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.crash_scenarios import FAILBACK_S
-from emporium.lab.scenarios.market.customer import STOCK, Customer
+from emporium.lab.scenarios.market.customer import LARGE, MEDIUM, SMALL, STOCK, Customer
 from emporium.lab.scenarios.transcript import ELECTION, FRONTEND
 
 
@@ -97,11 +97,11 @@ def highest_id(context: ScenarioContext) -> None:
     (item,) = customer.items(1)
     transcript.say(f"{highest.name} has the highest ID, and leads.")
     _check_leader(context, customer, "the highest ID leads", highest.name)
-    orders = [customer.order(item, 1)]
+    orders = [customer.order(item, SMALL)]
     context.wait_equal("order")
     with _crashed(context, highest):
         transcript.say(f"{highest.name} is killed. The client goes on, without retries.")
-        orders.append(customer.order(item, 2))
+        orders.append(customer.order(item, MEDIUM))
         _check_leader(context, customer, "the highest remaining ID takes over", second.name)
         customer.check_orders("orders from before and after the crash are correct", orders)
         check = "the frontend detects the crash"
@@ -111,7 +111,7 @@ def highest_id(context: ScenarioContext) -> None:
     context.wait_for_failback("order", FAILBACK_S)
     _check_leader(context, customer, "the highest ID leads again", highest.name)
     customer.check_orders("it has the order that it missed", orders[1:], highest.name)
-    customer.check_stock("each order was deducted once", item, STOCK - 3)
+    customer.check_stock("each order was deducted once", item, STOCK - SMALL - MEDIUM)
     transcript.show_restart(highest.name)
 
 
@@ -123,7 +123,7 @@ def catch_up(context: ScenarioContext) -> None:
     (item,) = customer.items(1)
     with _crashed(context, victim):
         transcript.say(f"The follower {victim.name} is killed, and misses three orders.")
-        orders = [customer.order(item, quantity) for quantity in (1, 2, 3)]
+        orders = [customer.order(item, quantity) for quantity in (SMALL, MEDIUM, LARGE)]
     transcript.say(f"{victim.name} hears the leader, and catches up.")
     transcript.show_restart(victim.name)
     check_caught_up(context, victim.name, orders[-1].number)
@@ -138,14 +138,14 @@ def database_failure(context: ScenarioContext) -> None:
     (item,) = customer.items(1)
     transcript.say(f"The database of the leader, {victim.name}, fails at its next write.")
     customer.send("POST", "/v1/faults", {"disk_fails": True}, to=victim.name, operator=True)
-    orders = [customer.order(item, 1)]
+    orders = [customer.order(item, SMALL)]
     context.expect_evidence(
         f"{victim.name} exits", lambda: context.replica(victim.name).process != victim.process
     )
     transcript.say(f"{victim.name} exits. The client goes on, without retries.")
-    orders.append(customer.order(item, 2))
+    orders.append(customer.order(item, MEDIUM))
     customer.check_orders("orders during and after the failure are correct", orders)
-    customer.check_stock("each order was deducted once", item, STOCK - 3)
+    customer.check_stock("each order was deducted once", item, STOCK - SMALL - MEDIUM)
     context.new_epoch("order", victim, context.wait_leader("order", victim.epoch))
     transcript.show_events("order", ELECTION)
     transcript.say(f"{victim.name} starts again, verifies its database, and catches up.")

@@ -7,7 +7,7 @@ from typing import Final
 from emporium.client.orders import BUY, SELL
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.scenarios.market.customer import STOCK, Customer
+from emporium.lab.scenarios.market.customer import LARGE, MEDIUM, SMALL, STOCK, Customer
 from emporium.lab.scenarios.market.formats import BAZAAR
 
 CLIENTS: Final = 5
@@ -21,13 +21,13 @@ def trade(context: ScenarioContext) -> None:
         context.transcript.show_events(role, "in an empty data directory")
     (item,) = customer.items(1)
     sells = context.cluster.dialect() == BAZAAR
-    say("A client buys 5 units, and sells 2." if sells else "A client buys 5 units.")
+    say(f"A client buys {LARGE} units" + (f", and sells {MEDIUM}." if sells else "."))
     customer.check_stock("a lookup shows the stock", item, STOCK)
-    orders, stock = [customer.order(item, 5)], STOCK - 5
+    orders, stock = [customer.order(item, LARGE)], STOCK - LARGE
     customer.check_stock("a purchase reduces the stock", item, stock)
     if sells:
-        orders.append(customer.order(item, 2, SELL))
-        stock += 2
+        orders.append(customer.order(item, MEDIUM, SELL))
+        stock += MEDIUM
         customer.check_stock("a sale increases the stock", item, stock)
     customer.check_orders("the frontend returns each order", orders)
 
@@ -39,10 +39,10 @@ def trade(context: ScenarioContext) -> None:
 
     say(f"{CLIENTS} clients buy at the same time.")
     with ThreadPoolExecutor(CLIENTS) as pool:
-        together = list(pool.map(lambda _: customer.order(item, 1), range(CLIENTS)))
+        together = list(pool.map(lambda _: customer.order(item, SMALL), range(CLIENTS)))
     numbers = {each.number for each in together} - {None}
     context.check("concurrent orders get different numbers", len(numbers) == CLIENTS)
-    customer.check_stock("each of them is deducted", item, stock - CLIENTS)
+    customer.check_stock("each of them is deducted", item, stock - CLIENTS * SMALL)
     changes = [-each.quantity if each.side == BUY else each.quantity for each in orders + together]
     lines = [f"update,{item},na,{change}" for change in changes]
     context.transcript.expect_activity(
@@ -71,7 +71,7 @@ def invalid_input(context: ScenarioContext) -> None:
         context.check(f"{name} is rejected", response.status == formats.rejected and failed)
 
     say("Malformed requests.")
-    valid = formats.order_body(item, 1, BUY)
+    valid = formats.order_body(item, SMALL, BUY)
     malformed: dict[str, dict[str, object] | str] = {
         "a quantity of zero": valid | {"quantity": 0},
         "a negative quantity": valid | {"quantity": -1},
@@ -81,7 +81,7 @@ def invalid_input(context: ScenarioContext) -> None:
         "truncated JSON": '{"quantity": ',
     }
     for name, body in malformed.items():
-        response = customer.send("POST", "/orders", body)
+        response = customer.post_malformed(body)
         rejected = response.status == response.error.get("code") == HTTPStatus.BAD_REQUEST
         context.check(f"{name} is rejected", rejected)
     response = customer.send("GET", f"{formats.order}first")

@@ -4,6 +4,7 @@ import dataclasses
 
 import pytest
 
+from emporium import Client
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.lab.scenarios import purchase_scenarios, runner
 from emporium.lab.scenarios.items import LOAD_ITEMS
@@ -66,7 +67,8 @@ def test_a_customer_who_takes_the_scenarios_book_fails_no_check(tmp_path):
     with FakeCluster.open() as cluster:
 
         def buy_first(context):
-            cluster.store.buy("2", 1, "buy", "a-customers-order")
+            with Client(cluster.frontends()) as customer:
+                customer.buy("2")
             purchase_scenarios.race_for_the_last(context)
 
         known = [dataclasses.replace(each, run=buy_first) for each in runner.choose(["4"])]
