@@ -12,12 +12,11 @@ from emporium.cli.designs.steps import Step
 
 @dataclass(frozen=True, slots=True)
 class Design:
-    """A design's steps. `not_run` has the parts of its document that no step repeats, and
-    `on_machines` those that depend on where the steps run."""
+    """A design's steps. `on_machines` has the parts of its document that depend on where the steps
+    run."""
 
     name: str
     steps: Sequence[Step]
-    not_run: Sequence[str]
     on_machines: Sequence[OnMachines] = ()
 
 
@@ -59,18 +58,17 @@ _ORDERS_APART: Final = OnMachines(
 _MARKET: Final = ("trade", "invalid-input", "invalidation", "catch-up", "highest-id")
 
 DESIGNS: Final = (
-    Design(
-        "bookstore", [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES], [], [_TEST_5, _ON_EC2]
-    ),
+    Design("bookstore", [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES], [_TEST_5, _ON_EC2]),
     Design(
         "replicated-bookstore",
         [Step("Tests", fault_tolerance.run), _RESPONSE_TIMES],
-        [],
         [*_TEST_9, _ON_EC2],
     ),
-    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [], [_ON_EC2]),
+    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [_ON_EC2]),
     Design(
-        "toy-store", [_tests(*_MARKET, "restock", "database-failure"), _sweep()], [], [_SEVERAL]
+        "toy-store",
+        [_tests(*_MARKET, "restock", "database-failure", "catalog-failure"), _sweep()],
+        [_SEVERAL],
     ),
     Design(
         "raft-toy-store",
@@ -78,7 +76,6 @@ DESIGNS: Final = (
             _tests(*_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"),
             _sweep(iterations=20, store_delay_ms=200),
         ],
-        [],
         [_ORDERS_APART, _ON_EC2],
     ),
 )

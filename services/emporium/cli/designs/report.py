@@ -92,7 +92,7 @@ class DesignsReport:
 
 def _coverage(design: Design, placement: Placement) -> list[Section]:
     """The nodes and what they cover, and the parts of the design's document that were not run."""
-    covered, not_run = [], list(design.not_run)
+    covered, not_run = [], []
     for each in design.on_machines:
         if each.is_covered(placement):
             covered.append(f"This covers {each.part}.")

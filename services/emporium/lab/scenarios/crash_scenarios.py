@@ -176,22 +176,28 @@ def backup_recovers(context: ScenarioContext) -> None:
     _recover(context, victim, 8)
 
 
+def restart_sole_catalog(context: ScenarioContext) -> None:
+    """Kill the only catalog replica, check that the frontend notices, and restart the replica."""
+    victim = context.primary("catalog")
+    _kill(context, victim)
+    _check_detected(context, victim)
+    context.transcript.say(f"{victim.name} starts again.")
+    context.new_process(victim, *context.start_again(victim.name))
+    context.transcript.show_restart(victim.name)
+
+
 def sole_catalog_restarts(context: ScenarioContext) -> None:
     """Kill the only catalog replica; the crash is detected, and the replica recovers its stock."""
-    victim, first = context.primary("catalog"), len(context.log.lines())
+    first = len(context.log.lines())
     with context.store() as store:
         bought = store.buy_book(BOOK)
         context.check("a purchase succeeds", isinstance(bought, Recorded), untouched=[BOOK])
         before = stock_of(store.lookup_book(BOOK))
         context.transcript.add("Log of the clients", context.log.lines()[first:])
-        _kill(context, victim)
-        _check_detected(context, victim)
+        restart_sole_catalog(context)
         first = len(context.log.lines())
-        context.transcript.say(f"{victim.name} starts again.")
-        context.new_process(victim, *context.start_again(victim.name))
         after = stock_of(store.lookup_book(BOOK))
         context.check("the stock is kept", after == before, f"{before} → {after}", untouched=[BOOK])
         bought = store.buy_book(BOOK)
         context.check("purchases resume", isinstance(bought, Recorded), untouched=[BOOK])
-    context.transcript.show_restart(victim.name)
     context.transcript.add("Log of the clients", context.log.lines()[first:])

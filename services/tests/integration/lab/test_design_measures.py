@@ -35,7 +35,7 @@ def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch)
     toy_store = [
         Step("Sweep", partial(steps.caching_and_failures, iterations=4)),
     ]
-    designs = [Design("bookstore", bookstore, []), Design("toy-store", toy_store, [])]
+    designs = [Design("bookstore", bookstore), Design("toy-store", toy_store)]
     stream = io.StringIO()
     assert run(designs, tmp_path, Console(stream), ThisMachine()) == 0, stream.getvalue()
     files = re.findall('(?:src|href)="([^#]+?)"', (tmp_path / "report.html").read_text("utf-8"))

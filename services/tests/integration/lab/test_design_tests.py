@@ -73,6 +73,7 @@ def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
         ("no_majority_needed", "raft-toy-store", "no-majority", "without a majority"),
         ("no_repair", "raft-toy-store", "log-repair", "order-2"),
         ("no_detection", "bookstore", "catalog-restart", "the frontend detects the crash"),
+        ("no_detection", "toy-store", "catalog-failure", "the frontend detects the crash"),
         ("no_detection", "replicated-bookstore", "backup-crash", "the frontend detects the crash"),
         ("no_catch_up", "replicated-bookstore", "backup-recovery", "catalog-1"),
     ],

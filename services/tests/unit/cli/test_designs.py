@@ -13,7 +13,7 @@ from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
 from emporium.cli.designs import fault_tolerance, steps, tests_step
 from emporium.cli.designs.__main__ import main, run
-from emporium.cli.designs.placement import Placement
+from emporium.cli.designs.placement import OnMachines, Placement
 from emporium.cli.designs.plan import DESIGNS, Design
 from emporium.cli.designs.report import DesignsReport
 from emporium.cli.designs.sites import SiteError, ThisMachine
@@ -60,8 +60,12 @@ def run_with(first, output: Path) -> tuple[int, str, str]:
     """Run the step `first`, and then a design that passes. Returns the exit code, the console's
     text and the Markdown report."""
     designs = [
-        Design("bookstore", [Step("First", first)], ["several machines"]),
-        Design("toy-store", [Step("Second", passes)], []),
+        Design(
+            "bookstore",
+            [Step("First", first)],
+            [OnMachines("on several machines", lambda _: False, "a cluster")],
+        ),
+        Design("toy-store", [Step("Second", passes)]),
     ]
     stream = io.StringIO()
     code = run(designs, output, Console(stream), ThisMachine())
@@ -161,7 +165,7 @@ def test_several_machines_are_covered_only_by_different_nodes(
 ) -> None:
     """The client's node does not count. The report names the nodes."""
     monkeypatch.setattr(ThisMachine, "placement", lambda *_: placement)
-    chosen = [replace(each, not_run=[]) for each in DESIGNS if each.name == design]
+    chosen = [each for each in DESIGNS if each.name == design]
     DesignsReport(chosen, ThisMachine()).write(tmp_path)
     ran, _, rest = (tmp_path / "report.md").read_text("utf-8").partition("Not run")
     lines = rest.strip().splitlines()

@@ -4,7 +4,13 @@ from dataclasses import replace
 from typing import Final
 
 from emporium.lab.cluster.port import CUT, KILL
-from emporium.lab.scenarios.market import caching, consensus, order_replicas, ordering
+from emporium.lab.scenarios.market import (
+    caching,
+    catalog_crash,
+    consensus,
+    order_replicas,
+    ordering,
+)
 from emporium.lab.scenarios.market.formats import FORMATS, RAFT_TOYS, TOYS
 from emporium.lab.scenarios.needs import Feature, Needs
 
@@ -17,6 +23,9 @@ _LRU: Final = Needs(dialects=(RAFT_TOYS,), features=(Feature.SMALL_CACHE,))
 _CRASH: Final = replace(_ANY, faults=(KILL, CUT), replicated=("order",), volumes=True)
 _ELECTION: Final = replace(_CRASH, features=(Feature.HIGHEST_ID,))
 _MAJORITY: Final = Needs((CUT,), ("order",), dialects=(RAFT_TOYS,), features=(Feature.RECORDED,))
+_SOLE_CATALOG: Final = Needs(
+    (KILL,), volumes=True, dialects=(TOYS,), features=(Feature.ONE_CATALOG,)
+)
 
 ALL: Final = (
     (51, "trade", ordering.trade, _ANY),
@@ -29,4 +38,5 @@ ALL: Final = (
     (58, "database-failure", order_replicas.database_failure, replace(_CRASH, dialects=(TOYS,))),
     (59, "no-majority", consensus.no_majority, _MAJORITY),
     (60, "log-repair", consensus.log_repair, _MAJORITY),
+    (61, "catalog-failure", catalog_crash.catalog_failure, _SOLE_CATALOG),
 )
