@@ -89,7 +89,8 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
     with store_of(design, tmp_path) as cluster, others(cluster):
         started.touch()
         (result,) = runner.run(cluster, [test], tmp_path, print, options).results
-    failed = [each.name for each in result.checks + result.evidence if not each.passed]
+    findings = result.checks + result.evidence
+    failed = [f"{each.name}: {each.detail}" for each in findings if not each.passed]
     assert result.verdict != PASSED
     assert any(symptom in each for each in (*failed, result.error)), (failed, result.error)
 
