@@ -431,6 +431,7 @@ def test_pods_place_converts_an_old_placed_backup(tmp_path):
 
     calls = unpack("c35b047-plain", tmp_path)["calls"]
     env = [{"name": f"EMPORIUM_{role}", "value": "one"} for role in ("CATALOG", "ORDER")]
+    env.append({"name": "EMPORIUM_EDITION", "value": "bookstore"})
     pods = Mock(place=receive)
     pods.statefulset.return_value = {"spec": {"template": {"spec": {"containers": [{"env": env}]}}}}
     assert list(place(pods, StoreFolder(tmp_path / "placed"))).count(len(sales_in(calls))) == 2

@@ -63,5 +63,7 @@ def test_a_lesson_needs_the_same_replicas_as_the_commands_scenario(lesson):
     (needs,) = (each.needs for each in SCENARIOS if each.number == lesson.number)
     for catalog, order in itertools.product((1, 3, 5), repeat=2):
         counts = Counter(catalog=catalog, order=order)
-        store = StoreProfile("bookstore", counts, frozenset(needs.faults), {})
+        store = StoreProfile(
+            "bookstore", counts, frozenset(needs.faults), {}, "course", frozenset()
+        )
         assert lesson.unmet(counts) == needs.unmet(store, Mock(volumes=True))
