@@ -22,7 +22,9 @@ from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
 NOT_RUN: Final = ROOT / "k8s-tests" / "not_run.toml"
-SCENARIOS: Final = {scenario.name: scenario for scenario in job_program.KNOWN}
+# The designs' own tests need their stores, so `make designs` runs those.
+_KNOWN: Final = tuple(each for each in job_program.KNOWN if each not in runner.DESIGN_TESTS)
+SCENARIOS: Final = {scenario.name: scenario for scenario in _KNOWN}
 NEXT: Final = "next-version"
 UPGRADE, ROLLBACK = "upgrade", "rollback"
 PAGE: Final = "report.md"
@@ -89,7 +91,7 @@ def read(environ: Mapping[str, str]) -> Settings:
     """The settings, with checked names of scenarios. Raises ToolError."""
     found = read_settings(environ)
     try:
-        chosen = {one.name for one in runner.choose(found.names, job_program.KNOWN)}
+        chosen = {one.name for one in runner.choose(found.names, _KNOWN)}
     except ValueError as error:
         raise ToolError(f"E2E_NAMES: {error}") from error
     if ROLLBACK in chosen and UPGRADE not in chosen:
@@ -110,7 +112,7 @@ def excused_scenarios(settings: Settings, kind: str) -> dict[str, str]:
     left_out = not_run()
     if not settings.names:
         return left_out.of(kind, *([] if settings.full else ["ci"]))
-    picked = {scenario.name for scenario in runner.choose(settings.names, job_program.KNOWN)}
+    picked = {scenario.name for scenario in runner.choose(settings.names, _KNOWN)}
     return {
         **left_out.of(kind),
         **{name: "not selected" for name in SCENARIOS if name not in picked},
@@ -132,7 +134,7 @@ def impossible(settings: Settings, kind: str) -> dict[str, str]:
     """The chosen scenarios that this kind of cluster can't run, with their reasons."""
     if not settings.names:
         return {}
-    picked = {scenario.name for scenario in runner.choose(settings.names, job_program.KNOWN)}
+    picked = {scenario.name for scenario in runner.choose(settings.names, _KNOWN)}
     return {name: why for name, why in not_run().of(kind).items() if name in picked}
 
 

@@ -84,11 +84,11 @@ def test_every_test_is_in_a_part(commands):
 
 
 def test_every_kubernetes_scenario_is_in_a_part(commands):
-    """The parts select them by number."""
+    """The parts select them by number, except those that `make designs` runs."""
     judging = [each for each in commands if "k8s-tests/tests/test_scenarios.py" in each]
     names = [name for each in judging for name in scenario_names(each)]
     assert names
-    assert set(runner.choose(names, job.KNOWN)) == set(job.KNOWN)
+    assert set(runner.choose(names, job.KNOWN)) == set(job.KNOWN) - set(runner.DESIGN_TESTS)
 
 
 def test_every_terraform_check_is_in_a_part(commands):
