@@ -188,6 +188,10 @@ def _place(folder: Path) -> None:
         print(*place_restore([folder], lines, keys_of_rows))
     except (DataFolderInUse, JournalError) as error:
         sys.exit(f"{type(error).__name__}: {error}")
+    finally:
+        # A repeated restore needs no rows, but `kubectl exec` hangs while its input is unread.
+        while sys.stdin.buffer.read(2**20):
+            pass
     # Remove the old store's recorded settings. The caller has checked that the new state matches
     # the pods' settings, and the replica records those when it starts.
     (folder / _DECIMALS).unlink(missing_ok=True)
