@@ -100,6 +100,8 @@ def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] 
     def text_at(number: int) -> str:
         path, form, odd = jobs[number]
         values = _merged(BASE, _nested(path, form(odd)))
+        if path.startswith("image.contentTags."):  # they apply only beside their own image.tag
+            values = _merged({"image": {"tag": "1", "contentTags": {"base": "1"}}}, values)
         done = _run(template, "shop", "shop", values, folder / f"{number}")
         if done.returncode:
             said = done.stderr
@@ -108,7 +110,8 @@ def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] 
             return "" if plain else f"{path}: {odd!r}: {said.strip()}"
         told = any(odd in each for each in _scalars(_documents(done.stdout)))
         none = path.endswith("storageClass") and odd == "-"
-        return "" if told or none else f"{path}: {odd!r} is missing from the manifests"
+        compared = path == "image.contentTags.base"  # with image.tag, and never rendered
+        return "" if told or none or compared else f"{path}: {odd!r} is missing from the manifests"
 
     def name_at(number: int) -> str:
         release, namespace = (NUMBERS[number // 2], "shop")[:: 1 if number % 2 else -1]

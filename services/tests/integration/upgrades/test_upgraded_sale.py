@@ -77,27 +77,27 @@ def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
         staff("upgrade", "finalize", "--wait", "60")
         staff("import", str(workbook))
         shop.environment["TOPIC"] = "shop"  # the default of an import
-        shop.start(HOLD_SECONDS="1")
+        shop.start()
         for item in TYPES:
             assert shop.checkout("eager", item, **{item: 1}) == "not_on_sale"
             staff("edit-item", item, "--sale-starts-at", "", "--yes")
             assert shop.checkout("greedy", item, **{item: 5}) == "customer_limit"
         staff("add-item", "vip", "--topic", "shop", "--price", "50", "--stock", "50")
-        late = [shop.checkout_briefly(f"late{n}", vip=2) for n in range(4)]
+        late = [shop.pay(shop.checkout(f"late{n}", vip=2)) for n in range(4)]
+        for hold in store.orders(state="held"):  # they expire before their webhooks arrive
+            store.place_order(hold.lines, hold_seconds=1, replaces=hold.number).unwrap()
         eventually(lambda: store.lookup("vip").held == 0, "the holds expire")
-        shop.stop()
-        shop.start()
         vips = [buy(shop, f"vip{n}", vip=2) for n in range(5)]
         for n in range(11):
             buy(shop, f"c{n}", **{TYPES[n % 3]: 4})
         deduct_earlier_sales(store, shop, staff)
 
-        before = payments(shop)
+        before = payments(shop) - Counter({f"late{n}": 100 for n in range(4)})  # not confirmed yet
         pages = download(shop)
         first = next(pages)
         with ThreadPoolExecutor(5) as pool:
             refund = pool.submit(shop.staff, "refund", vips[0]["id"], "--keep", "vip", "1")
-            paid = pool.map(shop.deliver_until_accepted, [shop.event_of(shop.pay(x)) for x in late])
+            paid = pool.map(shop.deliver_until_accepted, map(shop.event_of, late))
             kill_leader(cluster, "catalog")
             list(paid)
         assert (refund.result(), shop.refunds(vips[0])) == (0, [5000])
