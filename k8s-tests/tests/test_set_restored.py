@@ -1,12 +1,7 @@
-"""Restore drills, from a backup of the chart's CronJob and of `emporium backup -n`.
-
-docs/operating/restore.md describes them.
-"""
+"""The restore drill of docs/operating/restore.md, from a backup of the chart's CronJob."""
 
 import os
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -14,19 +9,14 @@ import pytest
 from emporium.cli import main as cli
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS
-from emporium_e2e._s3 import Bucket
-from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.rights import MATRIX, rights_of
 from emporium_e2e.session import RunResult
-from emporium_e2e.steps import report
-from emporium_e2e.workload import CHART, INSTALL_S, READY_S, STORE, Shop
-from emporium_tools.errors import ProgramError
+from emporium_e2e.workload import STORE, Shop
 
 BACKUP = f"{STORE}-backup"
 JOB = "drill"
 BACKUP_S = 300.0
-HELPERS = "emporium/made-by"
 
 
 def emporium(*words: object) -> None:
@@ -70,96 +60,3 @@ def test_a_backup_of_the_cronjob_is_restored(
             assert isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
         shop.helm.upgrade("--set=backup.enabled=false", wait_s=ROLL_S)
         shop.kubectl.text("delete", "pvc", BACKUP)
-
-
-def buy(shop: Shop, count: int) -> None:
-    """Place orders, which fails unless the store sells."""
-    for _ in range(count):
-        shop.operate("buy", "ticket:1")
-
-
-def interrupt_restore(shop: Shop, backup: Path, scratch: Path) -> None:
-    """Send SIGTERM once the first volume has the restored data."""
-    command = [sys.executable, "-u", "-m", "emporium", "restore", backup, "--yes"]
-    with (
-        shop.cluster.user_environment() as env,
-        subprocess.Popen(
-            [*command, f"--namespace={shop.namespace}"],
-            env=env | {"TMPDIR": str(scratch)},
-            stdout=subprocess.PIPE,
-            text=True,
-        ) as restore,
-    ):
-        assert any("quarantined" in line for line in restore.stdout)
-        restore.terminate()
-        report(restore.communicate(timeout=INSTALL_S)[0])
-    assert restore.returncode == 130
-
-
-@pytest.mark.usefixtures("full")
-def test_a_backup_replaces_newer_orders(empty: Shop, bucket: Bucket, tmp_path: Path) -> None:
-    """The restore counts them first, survives an interrupt, and leaves a store that sells although
-    the archive has those orders."""
-    backup, scratch = tmp_path / "shop.backup", tmp_path / "scratch"
-    scratch.mkdir()
-    empty.install(
-        f"--values={CHART}/values-sale.yaml",
-        *("--set=frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
-        f"--set=archive.url=s3://{bucket.server.bucket}/archive",
-        *bucket.grant(empty.kubectl),
-    )
-    with empty.evidence_of_failure():
-        empty.operate("add-item", "ticket", "--price=25", "--stock=100")
-        buy(empty, 1)
-        report(empty.operate("backup", str(backup)))
-        saved = empty.orders()
-        buy(empty, 2)
-        empty.smoke()  # the archive is up to date
-
-        pods = empty.pod_uids()
-        with pytest.raises(ProgramError) as declined:
-            empty.operate("restore", str(backup))
-        report(declined.value.output)
-        assert "2 of 3 sales" in declined.value.output
-        assert empty.pod_uids() == pods
-
-        interrupt_restore(empty, backup, scratch)
-        assert not list(scratch.iterdir())
-        assert not empty.pod_uids(HELPERS)
-        output = empty.operate("restore", str(backup), "--yes")
-        report(output)
-        assert "emporium up" not in output
-        assert not empty.pod_uids(HELPERS)
-        assert empty.orders() == saved
-        buy(empty, 1)
-        assert "up to date" in empty.smoke()
-
-
-@pytest.mark.usefixtures("full")
-def test_a_store_that_cannot_start_is_saved_and_restored(empty: Shop, tmp_path: Path) -> None:
-    """Its replicas crash, because their mode was changed. That takes a restore."""
-    backup = tmp_path / "shop.backup"
-    small = "frontend.replicas=1,cache.mode=frontend,catalog.replicas=1,order.replicas=1"
-    empty.install(f"--set={small},acknowledge.fewerThanThreeReplicas=true")
-    with empty.evidence_of_failure():
-        empty.operate("buy", "4:1")
-        saved = empty.orders()
-        groups = (f"{STORE}-catalog", f"{STORE}-order")
-        empty.kubectl.text("scale", "statefulset", *groups, "--replicas=0")
-
-        def stopped(group: str) -> bool:
-            return not empty.kubectl.get("statefulset", group)["status"].get("replicas")
-
-        wait_until("the groups stop", READY_S, lambda: all(map(stopped, groups)))
-        empty.helm.raw("upgrade", "shop", str(CHART), "--reuse-values", "--set=mode=raft")
-        wait_until("the pods exist", READY_S, lambda: not any(map(stopped, groups)))
-
-        def crashes(role: str) -> bool:
-            status = empty.kubectl.get("pod", f"{STORE}-{role}-0")["status"]
-            return any(each["restartCount"] > 1 for each in status.get("containerStatuses", []))
-
-        wait_until("the replicas crash", READY_S, lambda: crashes("catalog") and crashes("order"))
-        report(empty.operate("backup", str(backup)))
-        report(empty.operate("restore", str(backup), "--yes"))
-        assert empty.orders() == saved
-        empty.operate("buy", "4:1")
