@@ -2,7 +2,8 @@
 
 With v1, the group is a child of the caller's group, whose limits still apply. With v2, it is a
 child of the root. The caller's group cannot be its parent, because v2 allows only the root to both
-contain processes and enable controllers for its children.
+contain processes and enable controllers for its children. The root's `io` controller is enabled if
+necessary, and stays enabled.
 """
 
 import errno

@@ -8,6 +8,7 @@
 
 Each volume is ext4 on a loop device. A cgroup limits its requests, and a preloaded library delays
 each sync. Whatever this machine cannot simulate is left out and named in `Limits.problems`.
+With cgroup v1, the kernel's background writeback is not limited.
 The caller stops its processes before the block ends.
 """
 

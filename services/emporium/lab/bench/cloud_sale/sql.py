@@ -8,6 +8,10 @@ therefore spread over several rows.
 The cart statements of `tuned_sql` also work on this schema. As in that module, there are no prices,
 and no index or job expires holds. A confirmation thus changes no indexed column, and is a heap-only
 (HOT) update.
+
+Holds queue in order for a part of the connections, so that confirmations do not wait behind them
+and no hold starves. Larger pools and `wal_compression` make no measurable difference. A run starts
+after a vacuum and a checkpoint, so it pays for full-page writes, but ends before the next one.
 """
 
 from typing import Final
