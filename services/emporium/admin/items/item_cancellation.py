@@ -6,11 +6,11 @@ was read, and an order is cancelled or replaced at most once, so runs can repeat
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
-from functools import cache
 from http import HTTPStatus
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from emporium.admin.items.in_flight import in_flight
 from emporium.admin.items.order_chains import OrderChains
 from emporium.admin.items.order_search import Progress, scan
 from emporium.admin.items.responses import require_field
@@ -64,6 +64,7 @@ class ItemCancellation:
         self._store, self._items, self._progress = store, items, progress
         self._holds_only = holds_only
         self._orders = self._list()
+        self._histories: dict[int, dict[str, str]] = {}
         self.removed: list[Removal] = []  # what this run's own writes have removed
         # With `holds_only`, the holds that were kept because they were paid during the run.
         self.spared: list[int] = []
@@ -87,9 +88,10 @@ class ItemCancellation:
         if not self._holds_only:  # orders may have been placed since the plan was made
             self._orders += self._list(self._orders[-1].number if self._orders else 0)
         due = sorted(filter(self._is_due, self._orders), key=lambda each: each.state != HELD)
-        for done, order in enumerate(due):
+        for done, _ in enumerate(in_flight(self._remove, due), 1):
             self._progress(f"Cancelling: {done:,} of {len(due):,} orders")
-            self._remove(order)
+        self.removed.sort(key=lambda each: (each.state != HELD, each.order))
+        self.spared.sort()
         if not self._holds_only:
             self._orders = self._list()
             self.remaining = {
@@ -101,26 +103,32 @@ class ItemCancellation:
         """All refunds that are due for the items, including those that this run did not cause.
         Earlier refunds come first and this run's refunds last, both sorted by cancellation time."""
         found, own = [], {each.order for each in self.removed}
-        chains, times_of = OrderChains(self._store, self._orders), cache(self._times)
-        for order, amount in self._reductions(chains):
-            if CONFIRMED in (times := times_of(order.number)):
-                payment = _payment(chains.up_to(order), times_of)
+        chains = OrderChains(self._store, self._orders)
+        reductions = list(self._reductions(chains))
+        self._read_times([order.number for order, _ in reductions])
+        for order, amount in reductions:
+            if CONFIRMED in (times := self._times(order.number)):
+                payment = _payment(chains.up_to(order), self._times)
                 details = times[CANCELLED], order.replaced_by, order.number not in own
                 found.append(Refund(order.number, *payment, amount, *details))
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
+    def _read_times(self, numbers: Sequence[int]) -> None:
+        for done, _ in enumerate(in_flight(self._times, numbers), 1):
+            self._progress(f"Listing the refunds: {done:,} of {len(numbers):,} orders")
+
     def _times(self, number: int) -> dict[str, str]:
-        """The time at which the order entered each of its states."""
-        response = self._store.get(path_to("/v1/orders/{}/history", number))
-        require_field(response, "history", f"order {number}")
-        return {each["state"]: each["at"] for each in response["history"]}
+        """The time at which a cancelled order entered each of its states."""
+        if number not in self._histories:
+            response = self._store.get(path_to("/v1/orders/{}/history", number))
+            require_field(response, "history", f"order {number}")
+            self._histories[number] = {each["state"]: each["at"] for each in response["history"]}
+        return self._histories[number]
 
     def _reductions(self, chains: OrderChains) -> Iterator[tuple[Order, int]]:
         """Yield the orders that were cancelled, or replaced by an order that spends less on the
         items. Each comes with the amount by which its total fell."""
-        cancelled = [each for each in self._orders if each.state == CANCELLED]
-        for done, order in enumerate(cancelled):
-            self._progress(f"Listing the refunds: {done:,} of {len(cancelled):,} orders")
+        for order in (each for each in self._orders if each.state == CANCELLED):
             lost, amount = self._removal(order).amount, order.total
             if order.replaced_by:
                 successor = chains.order(order.replaced_by)

@@ -3,10 +3,13 @@
 import io
 import json
 import re
+import threading
 
 import pytest
 
 from emporium import Client
+from emporium.admin.items import item_cancellation
+from emporium.admin.items.in_flight import in_flight
 from emporium.cli.selection import store_client
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
@@ -50,7 +53,8 @@ class Shop(Client):
 
 @pytest.fixture
 def shop(request, monkeypatch):
-    """The store that the commands reach."""
+    """The store that the commands reach. It is not thread-safe, so they get no concurrency."""
+    monkeypatch.setattr(item_cancellation, "in_flight", map)
     made = Shop(getattr(request, "param", NEWEST))
     monkeypatch.setattr(store_client, "_connect", lambda *_: made)
     return made
@@ -154,6 +158,24 @@ def test_two_runs_at_once_change_each_order_once(shop, run, writes):
     new = [x["order"] for each in reports for x in each["refunds"] if not x["earlier"]]
     assert sorted(new) == [1, 2]
     assert len(shop.orders()) == 7
+
+
+def test_writes_and_histories_are_requested_concurrently(shop, run, monkeypatch):
+    """Each of these requests waits for a second one. The report keeps its order."""
+    sell(shop)
+    pair, lock, fetch = threading.Barrier(2, timeout=20), threading.Lock(), shop._fetch
+
+    async def paired(call, method, url, *rest):
+        if url.endswith("/history") or (method == "POST" and "/orders" in url):
+            pair.wait()
+        with lock:
+            return await fetch(call, method, url, *rest)
+
+    monkeypatch.setattr(item_cancellation, "in_flight", in_flight)
+    monkeypatch.setattr(shop, "_fetch", paired)
+    report = run("cancel-item show --yes --json")
+    assert [each["order"] for each in report["orders"]] == [3, 4, 1, 2]
+    assert refunds(report) == {1: 3000, 2: 6000}
 
 
 def test_a_cancellation_during_the_question_is_no_new_refund(shop, run, monkeypatch):
