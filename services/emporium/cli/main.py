@@ -10,7 +10,7 @@ import os
 import sys
 from collections.abc import Sequence
 
-from emporium.cli.command_table import CommandSet
+from emporium.cli.command_table import CommandSet, overview
 from emporium.cli.selection import advice, scope
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.usage import UsageParser
@@ -32,12 +32,11 @@ def build_parser(command: str = "") -> argparse.ArgumentParser:
     parser = UsageParser(
         prog="emporium",
         usage="%(prog)s [-h] [--version] COMMAND ...",
+        description=f"{DESCRIPTION}\n{EPILOG}{overview()}",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--version", action="version", version=f"emporium {VERSION}")
-    commands = CommandSet(parser)
-    commands.load(command)
-    parser.description = f"{DESCRIPTION}\n{EPILOG}{commands.overview()}"
+    CommandSet(parser).load(command)
     return parser
 
 
@@ -50,7 +49,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
     try:
-        parser = build_parser(words[0] if words else "")
+        parser = build_parser(next((word for word in words if word != "help"), "--help"))
         arguments = parser.parse_args(words)
         if arguments.command is None:
             parser.print_help()

@@ -28,7 +28,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "completion",
-        help="print a shell completion script",
         description="Print a shell completion script. Load it with `source <(emporium completion"
         " bash)` or `source <(emporium completion zsh)`.",
     )

@@ -22,7 +22,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "man",
-        help="print the manual page",
         description="Print the manual page. Read it with `emporium man | man -l -`, or install it"
         " with `emporium man > ~/.local/share/man/man1/emporium.1`.",
     )

@@ -1,6 +1,7 @@
 """The command line helps: with suggestions, and with completion in a shell."""
 
 import argparse
+import contextlib
 import re
 import subprocess
 import sys
@@ -122,6 +123,17 @@ def test_a_shop_command_imports_neither_the_harness_nor_flask(tmp_path):
     modules = set(subprocess.check_output(command, text=True).split())
     assert "emporium.cli.commands.shop.items" in modules
     assert not modules & {"emporium.lab", "flask"}
+
+
+@pytest.mark.parametrize("line", ["", "--help", "help", "--version", "help items"])
+def test_help_and_the_version_import_no_other_command(monkeypatch, capsys, line):
+    """Importing all of them takes several times as long as most commands."""
+    for name, module in MODULE_OF.items():
+        if name not in line.split():
+            monkeypatch.setitem(sys.modules, f"emporium.cli.{module}", None)
+    with contextlib.suppress(SystemExit):
+        main(line.split())
+    assert ("emporium" if line == "--version" else "items") in capsys.readouterr().out
 
 
 def test_bash_completes_commands_options_and_names(capsys: pytest.CaptureFixture[str]) -> None:

@@ -201,7 +201,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "bench",
-        help="run benchmarks",
         description="Benchmark temporary stores on this machine. A full run takes about 50 minutes,"
         " or 12 with --quick.",
     )

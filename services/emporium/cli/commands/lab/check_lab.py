@@ -36,7 +36,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "check-lab",
-        help="check your own implementation of a course lab",
         epilog="The file's commands run with your rights. Exit status: 0 if every run passed, 1 for"
         " a violation, 2 if a store could not be checked.",
     )

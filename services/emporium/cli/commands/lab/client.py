@@ -27,7 +27,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "client",
-        help="run simulated customers and verify their orders",
         description="Run simulated customers against a running store. Each customer repeatedly"
         " looks up a random item and trades it with probability P. After the last iteration, or"
         " after Ctrl-C, it reads its orders back and verifies them. The exit code is 1 if a request"

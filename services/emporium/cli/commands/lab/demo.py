@@ -45,9 +45,7 @@ TOPIC = "distributed systems"
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser(
-        "demo", help="kill the primary of a temporary store and check the result"
-    )
+    parser = commands.add_parser("demo")
     add_output(parser)
     parser.set_defaults(run=run_demo)
 

@@ -27,7 +27,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "evaluate",
-        help="measure latency by tier and cache mode",
         description="Start a temporary store for each cache mode, measure the latency of search,"
         " lookup and buy in each tier, and write a Markdown report with plots.",
     )

@@ -18,10 +18,10 @@ LONGEST_MS = 60_000
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    cut = commands.add_parser("cut", help="partition a process from one peer or from all peers")
+    cut = commands.add_parser("cut")
     _add_ends(cut)
     cut.set_defaults(run=lambda arguments, console: _disturb("cut", arguments, console))
-    delay = commands.add_parser("delay", help="add latency between a process and its peers")
+    delay = commands.add_parser("delay")
     _add_ends(delay)
     delay.add_argument(
         "--ms",
@@ -32,7 +32,7 @@ def register(commands: Commands) -> None:
     )
     delay.set_defaults(run=lambda arguments, console: _disturb("delay", arguments, console))
     _add_slow_disk(commands)
-    heal = commands.add_parser("heal", help="remove injected link and disk faults")
+    heal = commands.add_parser("heal")
     add_routes(heal, "operator")
     heal.add_argument(
         "name",
@@ -46,7 +46,7 @@ def register(commands: Commands) -> None:
 
 
 def _add_slow_disk(commands: Commands) -> None:
-    parser = commands.add_parser("slow-disk", help="add latency to a replica's disk writes")
+    parser = commands.add_parser("slow-disk")
     add_routes(parser, "operator")
     parser.add_argument(
         "name", metavar="ROLE-ID", help="target replica, such as catalog-0 or order-leader"

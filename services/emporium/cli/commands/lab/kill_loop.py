@@ -28,9 +28,7 @@ LARGEST_SEED = 2**31 - 1
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser(
-        "kill-loop", help="kill and pause random replicas of a temporary store"
-    )
+    parser = commands.add_parser("kill-loop")
     parser.add_argument(
         "--n",
         type=whole_number(1, 100_000),

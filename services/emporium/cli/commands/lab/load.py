@@ -27,7 +27,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "load",
-        help="generate steady, anonymous load on a test or course store",
         description="Send lookups and purchases to a running store at a steady rate. The exit code"
         " is 1 if the outcome of a purchase is unknown or every read failed.",
     )

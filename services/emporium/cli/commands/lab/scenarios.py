@@ -23,7 +23,7 @@ from emporium.local.interrupts import stop_signals_interrupt
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("scenarios", help="run fault scenarios against a temporary store")
+    parser = commands.add_parser("scenarios")
     parser.add_argument(
         "names",
         metavar="NAME",

@@ -54,7 +54,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "sweep",
-        help="measure latency by trade probability and during failures",
         description="Run simulated customers at several trade probabilities, with and without a"
         " cache, and then while order replicas are killed. Writes a Markdown report, JSON, CSV and"
         " plots. The exit code is 1 if a request failed, an order does not match or the replicas"

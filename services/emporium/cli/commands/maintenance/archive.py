@@ -8,7 +8,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "archive",
-        help="continuously archive a store that was started by hand",
         description="Copy the ledger to an archive until interrupted. The catalog replicas need"
         " EMPORIUM_ARCHIVE. `emporium up --archive` and the Helm chart run their own archivers.",
     )

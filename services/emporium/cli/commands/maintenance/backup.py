@@ -16,7 +16,7 @@ from emporium.core.ops.terminal import plural
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    backup = commands.add_parser("backup", help="back up the catalog and orders to a file")
+    backup = commands.add_parser("backup")
     declare(backup, Use(), "data", *KUBERNETES)
     backup.add_argument("file", metavar="FILE", help="new file, or a backup to replace")
     backup.set_defaults(run=backup_store)

@@ -18,7 +18,7 @@ from emporium.core.contracts.rules.price_decimals import decimals_in
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("export", help="export each replica's items and orders as CSV")
+    parser = commands.add_parser("export")
     add_data(parser)
     parser.add_argument(
         "folder", metavar="DIR", help="output directory; existing files are replaced"

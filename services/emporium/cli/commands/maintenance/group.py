@@ -39,7 +39,6 @@ def register(commands: Commands) -> None:
     """Add the parsers."""
     switchover = commands.add_parser(
         "switchover",
-        help="transfer leadership to another replica",
         description="Transfer a group's leadership without stopping the store. The chosen"
         " replica leads until it stops or is impaired; then the group elects a leader"
         " according to its mode.",
@@ -55,7 +54,7 @@ def register(commands: Commands) -> None:
     )
     add_json(switchover)
     switchover.set_defaults(run=run_switchover)
-    group = commands.add_parser("group", help="change membership or recover from majority loss")
+    group = commands.add_parser("group")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     for name, summary, run in (
         ("add", "add a voter, starting a local replica if it is new", run_add),

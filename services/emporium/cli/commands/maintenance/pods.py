@@ -20,7 +20,7 @@ _DELETABLE = "a backup from `pods fetch --list`, or a journal such as catalog-0/
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    group = commands.add_parser("pods", help="copy data to or from a store on Kubernetes")
+    group = commands.add_parser("pods")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     pull = actions.add_parser(
         "pull",

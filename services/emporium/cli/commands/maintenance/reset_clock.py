@@ -24,7 +24,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "reset-clock",
-        help="set cluster time to the machines' clocks",
         description="Set the cluster time of a running store to the clocks of the catalog's"
         " machines. Sale windows follow the new time, and open holds keep their remaining time.",
     )

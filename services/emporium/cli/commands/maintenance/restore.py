@@ -30,7 +30,7 @@ _NEEDS_SOURCE = "restore needs a backup file, or an archive's s3:// URL or direc
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("restore", help="restore a store from a backup or archive")
+    parser = commands.add_parser("restore")
     declare(parser, Use(replaces_data=True), "data", *KUBERNETES)
     parser.add_argument(
         "file",

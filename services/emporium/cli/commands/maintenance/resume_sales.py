@@ -18,7 +18,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "resume-sales",
-        help="sell without the orders that the store lacks",
         description="Resume the sales of a store that has stopped because orders are missing. Their"
         " stock and order numbers are used again. `emporium status` shows how to recover the"
         " orders instead.",

@@ -16,7 +16,7 @@ from emporium.local.launcher import Launcher
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    parser = commands.add_parser("upgrade", help="show or raise the store's feature level")
+    parser = commands.add_parser("upgrade")
     actions = parser.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     status = actions.add_parser(
         "status",

@@ -22,7 +22,7 @@ from emporium.local.errors import CommandLineError
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("verify", help="check a store, a backup file or an archive")
+    parser = commands.add_parser("verify")
     declare(parser, Use(unless=("archive", "file")), "data")
     parser.add_argument(
         "file",

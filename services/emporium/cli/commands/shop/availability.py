@@ -15,7 +15,7 @@ from emporium.core.contracts.rules.prices import format_price
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("availability", help="show how many units can be bought now")
+    parser = commands.add_parser("availability")
     add_routes(parser, "")
     parser.add_argument("items", nargs="*", metavar="ITEM", help="item IDs (default: all items)")
     add_json(parser)

@@ -35,7 +35,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "cancel-item",
-        help="cancel items in all orders, and list the refunds",
         description="Take items off sale, remove them from all held and confirmed orders, and list"
         " the refunds, each with the customer who paid and the payment's reference. Orders keep"
         " their other lines. The command is safe to repeat.",

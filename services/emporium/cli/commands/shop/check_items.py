@@ -16,7 +16,7 @@ from emporium.editions.files import items_as_lines
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("check-items", help="validate an item file and show its items")
+    parser = commands.add_parser("check-items")
     parser.add_argument(
         "items",
         metavar="FILE",

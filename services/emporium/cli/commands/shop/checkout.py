@@ -40,7 +40,7 @@ _BY_REFERENCE = (
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    parser = commands.add_parser("buy", help="buy or hold one or more items in one order")
+    parser = commands.add_parser("buy")
     add_routes(parser, "sell")
     parser.add_argument(
         "lines",
@@ -80,11 +80,8 @@ def register(commands: Commands) -> None:
     )
     add_json(parser)
     parser.set_defaults(run=buy)
-    for name, summary in (
-        ("confirm", "confirm a held order"),
-        ("cancel", "cancel an order and return its stock"),
-    ):
-        parser = commands.add_parser(name, help=summary)
+    for name in "confirm", "cancel":
+        parser = commands.add_parser(name)
         add_routes(parser, "sell")
         order = parser.add_mutually_exclusive_group(required=True)
         order.add_argument(

@@ -26,9 +26,7 @@ _ITEM_FIELDS = ("price", "stock", "title", "topic")
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    restock = commands.add_parser(
-        "restock", help="adjust an item's stock or capacity (negative to reduce it)"
-    )
+    restock = commands.add_parser("restock")
     add_routes(restock, "manage")
     restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     restock.add_argument(
@@ -39,16 +37,16 @@ def register(commands: Commands) -> None:
     )
     add_json(restock)
     restock.set_defaults(run=restock_item)
-    price = commands.add_parser("price", help="set an item's price")
+    price = commands.add_parser("price")
     add_routes(price, "manage")
     price.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
     price.add_argument("cents", type=amount, metavar="AMOUNT", help="the new price, such as 12.50")
     add_json(price)
     price.set_defaults(run=set_price)
-    add = commands.add_parser("add-item", help="add an item to a running store")
+    add = commands.add_parser("add-item")
     _add_item_fields(add, is_new=True)
     add.set_defaults(run=add_item)
-    edit = commands.add_parser("edit-item", help="change an item, or start or stop selling it")
+    edit = commands.add_parser("edit-item")
     _add_item_fields(edit, is_new=False)
     edit.add_argument(
         "--deduct",

@@ -27,7 +27,7 @@ MAX_LINES_SHOWN = 3
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("events", help="print the feed of order and item events")
+    parser = commands.add_parser("events")
     add_routes(parser, "read")
     parser.add_argument(
         "--after",

@@ -16,7 +16,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "export-items",
-        help="write the items to a CSV file for editing",
         description="Write the items of a running store to a CSV file. The file records what each"
         " row was, so `emporium import` applies only the cells that you edit.",
     )

@@ -38,7 +38,6 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "import",
-        help="add and update items from a file",
         description="Add and update the items of a running store. The whole file is validated"
         " and previewed first, and only differences are written, so it is safe to repeat.",
     )

@@ -15,7 +15,7 @@ from emporium.core.contracts.preview.seat_effects import overfull
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    items = commands.add_parser("items", help="list items with their stock and price")
+    items = commands.add_parser("items")
     add_routes(items, "")
     items.add_argument(
         "--topic", default="", help="list only the items of this topic (default: all topics)"

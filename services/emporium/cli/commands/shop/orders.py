@@ -21,7 +21,7 @@ MOST_SHOWN = 100_000
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("orders", help="list the most recent orders, or show one order")
+    parser = commands.add_parser("orders")
     add_routes(parser, "read")
     parser.add_argument(
         "--last",

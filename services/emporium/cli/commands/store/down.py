@@ -14,7 +14,7 @@ from emporium.local.readiness import status_of
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("down", help="stop the store and keep its data")
+    parser = commands.add_parser("down")
     add_data(parser)
     parser.set_defaults(run=down_store)
 

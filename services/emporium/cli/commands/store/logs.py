@@ -37,7 +37,7 @@ def _number_or_name(text: str) -> int | str:
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("logs", help="show process logs")
+    parser = commands.add_parser("logs")
     parser.add_argument(
         "names",
         metavar="ROLE-ID",

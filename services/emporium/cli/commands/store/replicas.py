@@ -17,7 +17,7 @@ from emporium.local.owner import become_owner
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    kill = commands.add_parser("kill", help="kill a process; it stays down until you start it")
+    kill = commands.add_parser("kill")
     add_data(kill)
     add_names(kill)
     kill.add_argument(
@@ -27,13 +27,13 @@ def register(commands: Commands) -> None:
         help="name or number of the signal to send, such as TERM (default: KILL)",
     )
     kill.set_defaults(run=kill_names)
-    for name, summary, run in (
-        ("start", "start a stopped process and wait until it is ready", start_names),
-        ("restart", "gracefully restart processes, one at a time", restart_names),
-        ("pause", "suspend a process (SIGSTOP)", pause_names),
-        ("resume", "resume a paused process (SIGCONT)", resume_names),
+    for name, run in (
+        ("start", start_names),
+        ("restart", restart_names),
+        ("pause", pause_names),
+        ("resume", resume_names),
     ):
-        parser = commands.add_parser(name, help=summary)
+        parser = commands.add_parser(name)
         add_data(parser)
         add_names(parser)
         parser.set_defaults(run=run)

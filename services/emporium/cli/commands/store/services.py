@@ -44,7 +44,6 @@ def register(commands: Commands) -> None:
     for role in ROLES:
         parser = commands.add_parser(
             role,
-            help=f"run one {role} process in the foreground",
             usage=SHORT_USAGE,
             epilog="Options override environment variables: --cache-mode overrides"
             " EMPORIUM_CACHE_MODE, and so on. Both override --like.",

@@ -24,9 +24,7 @@ _Status = tuple[str, list[table.ProcessReport], status_health.StoreHealth]
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser(
-        "status", help="show whether the store can sell, and the state of each process"
-    )
+    parser = commands.add_parser("status")
     add_routes(parser, "", url=ONE_URL)
     parser.add_argument("--watch", action="store_true", help="refresh every second")
     parser.add_argument("--json", action="store_true", help="print one JSON array per refresh")

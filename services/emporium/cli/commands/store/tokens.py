@@ -25,7 +25,7 @@ from emporium.local.errors import CommandLineError, LocalError
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    group = commands.add_parser("token", help="add, list and revoke named tokens")
+    group = commands.add_parser("token")
     actions = group.add_subparsers(title="actions", metavar="ACTION", dest="action", required=True)
     add = actions.add_parser(
         "add",

@@ -51,7 +51,7 @@ READY_S = 60.0
 
 def register(commands: Commands) -> None:
     """Add the parser."""
-    parser = commands.add_parser("up", help="run a store on this machine, in the foreground")
+    parser = commands.add_parser("up")
     parser.usage = SHORT_USAGE
     add_data(parser)
     stored = parser.add_argument_group("edition, replicas and initial catalog")
