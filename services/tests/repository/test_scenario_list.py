@@ -7,11 +7,13 @@ from emporium.lab.cluster.port import CUT, KILL, SLOW_DISK
 from emporium.lab.scenarios import job, runner
 from tests.support.repository import ROOT
 
-ROW = re.compile(r"(?m)^\| (\d+) \| `([\w-]+)` \|.*\| (\w+) \| `?([\w-]+)`? \|$")
+ROW = re.compile(r"(?m)^\| `?([\w-]+)`? \|(.*)\|$")
+SCENARIO = re.compile(r"(\d+) `([\w-]+)`")
 
 
 def test_every_scenario_is_listed_with_where_it_runs() -> None:
-    """A row has the number, the name, whether it runs locally, and its Kubernetes target."""
+    """A row has a Kubernetes target and its scenarios. Only the table of those that do not run
+    locally has the column "Action"."""
     skipped = tomllib.loads((ROOT / "k8s-tests" / "not_run.toml").read_text("utf-8"))["ci"]
     full_only = [name for name, why in skipped.items() if why.startswith("e2e-full")]
     targets = {each: "e2e-full" if each.name in full_only else "e2e" for each in job.KNOWN}
@@ -23,10 +25,15 @@ def test_every_scenario_is_listed_with_where_it_runs() -> None:
         (
             str(each.number),
             each.name,
-            "yes" if each in runner.ONE_MACHINE else "no",
+            each in runner.ONE_MACHINE,
             targets.get(each, "no"),
         )
         for each in {*runner.ONE_MACHINE, *job.KNOWN}
     ]
-    listed = ROW.findall((ROOT / "docs/internals/testing.md").read_text("utf-8"))
+    listed = [
+        (number, name, "| Action |" not in table, target)
+        for table in (ROOT / "docs/internals/testing.md").read_text("utf-8").split("\n\n")
+        for target, cells in ROW.findall(table)
+        for number, name in SCENARIO.findall(cells)
+    ]
     assert sorted(listed) == sorted(expected)
