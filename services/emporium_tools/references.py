@@ -13,15 +13,11 @@ import argparse
 import fnmatch
 import re
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
-from emporium.cli.command_table import GROUPS
-from emporium.cli.main import build_parser
-from emporium.cli.selection.options import TITLE
-from emporium.cli.shared.option_groups import ITEM_FILE
-from emporium.cli.shared.usage import arguments, subcommands
+from emporium.cli.command_table import CommandSet
 from emporium.core.contracts.health.kinds import SEVERITY
 from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.ops.config.setting_kinds import PREFIX, Kind
@@ -59,55 +55,15 @@ def header(*titles: str) -> str:
     return row(*titles) + "|---" * len(titles) + "|\n"
 
 
-def _options(parser: argparse.ArgumentParser) -> dict[str, argparse.Action]:
-    """The long options that the help of a command shows, by name."""
-    return {
-        name: each
-        for each in arguments(parser)
-        if each.dest != "help" and each.help != argparse.SUPPRESS
-        for name in each.option_strings
-        if name.startswith("--")
-    }
-
-
 def _listed(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
-def _command_rows(parser: argparse.ArgumentParser, shared: Mapping[str, set[str]]) -> Iterator[str]:
-    """A row with the options of a command, or one for each of its subcommands."""
-    options = _options(parser)
-    own = {name for name, each in options.items() if not each.dest.startswith(PREFIX)}
-    groups = ["settings"] if own < options.keys() else []
-    for title, names in shared.items():
-        if names <= own:
-            groups.append(title)
-            own -= names
-    if options or not subcommands(parser):
-        cells = filter(None, [_listed(sorted(own)), *groups])
-        yield row(f"`{parser.prog.removeprefix('emporium ')}`", ", ".join(cells))
-    for subcommand in subcommands(parser).values():
-        yield from _command_rows(subcommand, shared)
-
-
 def commands() -> tuple[str, dict[str, str]]:
-    """The groups of shared options, and the table of each group of commands."""
-    parsers = subcommands(build_parser())
-    shared: dict[str, set[str]] = {TITLE: set(), ITEM_FILE: set()}
-    for name, each in _options(parsers["import"]).items():
-        shared.get(vars(each)["container"].title, set()).add(name)
-    tables = {
-        title: f"\n{header(title, 'Options')}"
-        + "".join(
-            text
-            for names in modules.values()
-            for name in names
-            for text in _command_rows(parsers[name], shared)
-        )
-        for title, modules in GROUPS.items()
-    }
-    lists = (f"- The {title} are {_listed(sorted(names))}.\n" for title, names in shared.items())
-    return "".join(lists), tables
+    """No header, and the list of commands that `emporium --help` prints."""
+    known = CommandSet(argparse.ArgumentParser())
+    known.load("")
+    return "", {"overview": f"```text{known.overview()}\n```\n"}
 
 
 def choices(kind: Kind[object]) -> str:
