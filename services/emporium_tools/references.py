@@ -9,7 +9,6 @@ The opening comment selects the block's entries by name or glob pattern. Each en
 first block that selects it, and an entry that no block selects is an error.
 """
 
-import argparse
 import fnmatch
 import re
 import sys
@@ -17,10 +16,10 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
-from emporium.cli.command_table import CommandSet
+from emporium.cli.command_table import overview
 from emporium.core.contracts.health.kinds import SEVERITY
 from emporium.core.contracts.health.store_health import HealthProblem
-from emporium.core.ops.config.setting_kinds import PREFIX, Kind
+from emporium.core.ops.config.setting_kinds import Kind
 from emporium.core.ops.config.setting_records import TABLE
 from emporium.core.ops.telemetry.meanings import COUNTERS, GAUGES
 from emporium.core.ops.telemetry.metrics import FrontendMetrics, ReplicaMetrics
@@ -61,9 +60,7 @@ def _listed(names: Iterable[str]) -> str:
 
 def commands() -> tuple[str, dict[str, str]]:
     """No header, and the list of commands that `emporium --help` prints."""
-    known = CommandSet(argparse.ArgumentParser())
-    known.load("")
-    return "", {"overview": f"```text{known.overview()}\n```\n"}
+    return "", {"overview": f"```text{overview()}\n```\n"}
 
 
 def choices(kind: Kind[object]) -> str:
