@@ -100,7 +100,7 @@ def _addresses(role: str, count: int) -> tuple[Address, ...]:
 
 
 def _pem_file(name: str, meaning: str) -> str:
-    default = f"{name} beside the operator token file, if it has the same owner"
+    default = f"{name} beside the operator token"
     return _setting(file("an existing PEM file"), "", meaning, optional=True, default_text=default)
 
 
@@ -269,34 +269,33 @@ class CommonSettings:
     secrets: tuple[str, ...] = _setting(
         secret_lines(2),
         "",
-        "file with one or two peer secrets, newest first; only a course edition on loopback runs"
-        " without one",
+        "file with the peer secret; only a course edition on loopback runs without one",
         name="SECRET_FILE",
-        default_text="secret beside the operator token file, if it has the same owner",
+        default_text="secret beside the operator token",
         secret=True,
     )
     operator_tokens: tuple[str, ...] = _setting(
         secret_lines(MAX_TOKENS),
         "",
-        "file with one or two bearer tokens, newest first, for operator routes",
+        "file with the token for operator routes",
         name="OPERATOR_TOKEN_FILE",
         secret=True,
     )
     sell_tokens: tuple[str, ...] = _setting(
         secret_lines(MAX_TOKENS),
         "",
-        "file with one or two bearer tokens, newest first, that place, confirm and cancel orders",
+        "file with the token that places, confirms and cancels orders",
         name="SELL_TOKEN_FILE",
-        default_text="sell-token beside the operator token file, if it has the same owner",
+        default_text="sell-token beside the operator token",
         secret=True,
         optional=True,
     )
     read_tokens: tuple[str, ...] = _setting(
         secret_lines(MAX_TOKENS),
         "",
-        "file with one or two bearer tokens, newest first, that read orders and the event feed",
+        "file with the token that reads orders and the event feed",
         name="READ_TOKEN_FILE",
-        default_text="read-token beside the operator token file, if it has the same owner",
+        default_text="read-token beside the operator token",
         secret=True,
         optional=True,
     )
@@ -334,9 +333,9 @@ class CommonSettings:
     manage_tokens: tuple[str, ...] = _setting(
         secret_lines(MAX_TOKENS),
         "",
-        "file with one or two bearer tokens, newest first, that edit items and orders",
+        "file with the token that edits items and orders",
         name="MANAGE_TOKEN_FILE",
-        default_text="manage-token beside the operator token file, if it has the same owner",
+        default_text="manage-token beside the operator token",
         secret=True,
         optional=True,
     )
@@ -344,7 +343,7 @@ class CommonSettings:
         TEXT,
         "",
         "file with the hashes of named tokens; it may be created or changed at any time",
-        default_text="tokens beside the operator token file",
+        default_text="tokens beside the operator token",
         optional=True,
     )
     https_cert_file: str = _pem_file("https.crt", "PEM certificate that enables HTTPS")
@@ -629,7 +628,7 @@ class FrontendSettings(LeaseHolderSettings):
         TEXT,
         "",
         "file with a number that overrides FRONTEND_MINIMUM; it may be changed at any time",
-        default_text="frontend-minimum beside the operator token file, if it has the same owner",
+        default_text="frontend-minimum beside the operator token",
         optional=True,
     )
     supervisor: tuple[Address, ...] = _setting(
