@@ -6,6 +6,15 @@ a replica has fetched in a state transfer, or was given by a restore. A catalog 
 end in entries that were never committed, so it is compared with the most complete committed copy of
 the ledger, called the *reference*. Committed copies contradict each other only after a disk was
 rolled back.
+
+`force-new` builds a catalog in four steps:
+
+1. Choose the committed ledger with the most orders, then rows. Replay each catalog journal until it
+   contradicts this ledger, and take the result that gets furthest.
+2. Apply the later rows of the longest ledger that continues the hash chain.
+3. Raise the feature level to that of the order group, and complete the baseline (PROTOCOL 6.5).
+4. Export the orders of all other ledgers. Rebuild the order group if it is fenced, or contradicts
+   itself or the new ledger.
 """
 
 from collections.abc import Callable, Iterable
