@@ -41,9 +41,9 @@ CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE = (
 )
 EVICT_POD, CRASH_NODE, RESTART_NODE = "evict-pod", "crash-node", "restart-node"
 UPGRADE, ROLLBACK, API_OUTAGE, COLLECT = "upgrade", "rollback", "api-outage", "collect"
-SCALE: Final = "scale"
-"""The verb that scales a StatefulSet. It is not among the fault agent's `VERBS`, because the job's
-pod has the permission to scale."""
+SCALE, FORCE_DELETE = "scale", "force-delete"
+"""The verbs that scale a StatefulSet, and that delete a running pod without a grace period. They
+are not among the fault agent's `VERBS`, because the job's pod has these permissions."""
 VERBS: Final = (
     *(KILL_PROCESS, FREEZE, THAW, LOSE_DISK),
     *(CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE),

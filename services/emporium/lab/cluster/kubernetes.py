@@ -1,9 +1,10 @@
 """Implements `Cluster` on Kubernetes, for the scenario job that runs in a pod.
 
-`kill` deletes a pod. Signal 9 deletes it without a grace period (the kubelet gives the process at
-most two seconds), and signal 15 acts like `kubectl delete pod`. The StatefulSet recreates every
-pod, so `start` does nothing. An external fault agent (`fault_injection.py`) injects the faults for
-which the job has no permission.
+`kill` deletes a pod. Signal 15 acts like `kubectl delete pod`, and signal 9 deletes it without a
+grace period. Even then the kubelet sends SIGTERM and waits up to two seconds, in which a leader
+hands over. So signal 9 first crashes a replica through its fault route, which frontends and cache
+servers lack. The StatefulSet recreates every pod, so `start` does nothing. An external fault agent
+(`fault_injection.py`) injects the faults for which the job has no permission.
 
 A member's address is its pod's IP address, because the DNS name may resolve to a replacement pod.
 With TLS, the address is the DNS name, because the certificate does not cover the IP address.
@@ -17,9 +18,13 @@ import socket
 import ssl
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
+from signal import SIGKILL
 from typing import Any, Final, Protocol
 
+import requests
+
 from emporium.admin.public_ports import PublicPorts
+from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.config.settings import ClientSettings
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.port import (
@@ -109,7 +114,8 @@ class KubernetesCluster(HttpCluster):
         """Return the supported faults: pod deletion and scaling (through the API server),
         partitions and slow disks (through the store's fault routes), and those of the fault
         agent."""
-        found = {KILL, CUT, SLOW_DISK, fault_injection.SCALE} | self._agent_verbs
+        found = {KILL, CUT, SLOW_DISK, fault_injection.SCALE, fault_injection.FORCE_DELETE}
+        found |= self._agent_verbs
         if {fault_injection.FREEZE, fault_injection.THAW} <= self._agent_verbs:
             found.add(PAUSE)
         if fault_injection.LOSE_DISK in self._agent_verbs:
@@ -195,17 +201,35 @@ class KubernetesCluster(HttpCluster):
         return True
 
     def kill(self, name: str, signal: int = 9) -> None:
-        """Delete the pod and wait until its process has ended."""
+        """Delete the pod and wait until its process has ended. Signal 9 crashes a replica first."""
         if signal not in GRACE_S:
             raise FaultInjectionError(
                 f"the signal for a pod deletion must be 9 or 15, not {signal}"
             )
+        self._replace(name, GRACE_S[signal], crash=signal == SIGKILL)
+
+    def _replace(self, name: str, grace_s: int | None, *, crash: bool) -> None:
         before = self.member(name)
         if not before.running:
             raise FaultInjectionError(f"{name} is not running")
         pod = f"{self._store}-{name}"
-        self._delete(pod, self._uids[pod], GRACE_S[signal])
+        uid = self._uids[pod]
+        if crash and before.role in GROUPS:
+            self._crash(name)
+        self._delete(pod, uid, grace_s)
         self._wait_gone(before)
+
+    def _crash(self, name: str) -> None:
+        """Make a replica exit at once, which closes the connection without a response. After a
+        rejection or a timeout it may still run, so these raise FaultInjectionError."""
+        try:
+            self._fault(name, "POST", {"crash": True})
+        except FaultInjectionError as error:
+            cause = error.__cause__
+            if isinstance(cause, requests.Timeout) or not isinstance(
+                cause, requests.ConnectionError
+            ):
+                raise
 
     def _delete(self, pod: str, uid: str, grace_s: int | None) -> None:
         """Delete a pod. A rejected retry counts as success, because an earlier attempt may have
@@ -283,8 +307,11 @@ class KubernetesCluster(HttpCluster):
         self._wait_gone(before)
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
-        """Scale a role (`role`, `replicas`) through the API server; leave all other faults to the
-        fault agent."""
+        """Scale a role (`role`, `replicas`) or force-delete a `pod` through the API server; leave
+        all other faults to the fault agent."""
+        if verb == fault_injection.FORCE_DELETE:
+            self._replace(parameters["pod"], 0, crash=False)
+            return {"ok": True, **parameters}
         if verb != fault_injection.SCALE:
             return self._ask(verb, **parameters)
         statefulset, replicas = f"{self._store}-{parameters['role']}", int(parameters["replicas"])

@@ -19,7 +19,7 @@ def graceful_deletion(context: ScenarioContext) -> None:
 
 def forced_deletion(context: ScenarioContext) -> None:
     """Force-delete the leader's pod; the replacement waits for the same volume."""
-    repeat(context, lambda name: context.cluster.kill(name, FORCED))
+    repeat(context, lambda name: context.cluster.inject(fault_injection.FORCE_DELETE, pod=name))
 
 
 def process_killed(context: ScenarioContext) -> None:

@@ -32,7 +32,8 @@ class HealingCluster(FakeCluster):
         self.cuts_only = False
         self.done: list[tuple[str, dict[str, str]]] = []
         self._injectable = frozenset(
-            {KILL, LOSE_DISK, fault_injection.SCALE, *fault_injection.VERBS}
+            {KILL, LOSE_DISK, fault_injection.SCALE, fault_injection.FORCE_DELETE}
+            | set(fault_injection.VERBS)
         )
         self._reachable = True
         self._scaled: dict[str, int] = {}
@@ -96,6 +97,8 @@ class HealingCluster(FakeCluster):
     def _do(self, verb: str, parameters: dict[str, str]) -> None:
         pod, node = parameters.get("pod", ""), parameters.get("node", "")
         match verb:
+            case fault_injection.FORCE_DELETE:
+                self.kill(pod)
             case fault_injection.KILL_PROCESS:
                 self._kill_process(pod)
             case fault_injection.DRAIN_NODE if self.moves:

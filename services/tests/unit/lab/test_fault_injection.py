@@ -11,14 +11,16 @@ from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
+import requests
 
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.public_ports import PLAIN, PublicPorts
 from emporium.core.ops.config import settings
 from emporium.core.ops.config.settings import ClientSettings
-from emporium.lab.cluster import fault_injection
+from emporium.lab.cluster import fault_injection, port
 from emporium.lab.cluster import kubernetes as kubernetes_cluster
 from emporium.lab.cluster.kubernetes import KubernetesCluster, RefusedError
 from emporium.lab.cluster.port import CUT, KILL, LOSE_DISK, PAUSE, SLOW_DISK, FaultInjectionError
@@ -176,13 +178,21 @@ def fake_cluster(
     )
 
 
+@pytest.fixture(autouse=True)
+def fault_route(monkeypatch: pytest.MonkeyPatch) -> Mock:
+    """The replicas' `/v1/faults`, which closes the connection, as in a crash."""
+    route = Mock(side_effect=requests.ConnectionError())
+    monkeypatch.setattr(port, "direct_request", route)
+    return route
+
+
 def test_with_https_members_have_the_names_in_their_certificates(tmp_path: Path) -> None:
     """A pod's IP address would fail verification."""
     with fake_cluster(tmp_path) as (cluster, _):
-        name, port = cluster.frontends()[0].removeprefix("http://").split(":")
+        name, plain = cluster.frontends()[0].removeprefix("http://").split(":")
         cluster.ports = PublicPorts("ca.crt", 443)
-        assert cluster.member("frontend-0").address == f"{name}:{int(port) + 443}"
-        assert cluster.frontends()[0] == f"https://{name}:{int(port) + 443}"
+        assert cluster.member("frontend-0").address == f"{name}:{int(plain) + 443}"
+        assert cluster.frontends()[0] == f"https://{name}:{int(plain) + 443}"
 
 
 def test_members_are_the_pods_at_their_own_addresses(tmp_path: Path) -> None:
@@ -214,6 +224,35 @@ def test_a_kill_deletes_exactly_this_pod(tmp_path: Path) -> None:
             cluster.kill("order-0")
         with pytest.raises(FaultInjectionError, match="catalog-7"):
             cluster.kill("catalog-7")
+
+
+def test_only_signal_9_crashes_a_replica(tmp_path: Path, fault_route: Mock) -> None:
+    """A frontend has no fault route, and a forced deletion is meant to meet a running process."""
+    with fake_cluster(tmp_path) as (cluster, api):
+        cluster.kill("frontend-0")
+        cluster.kill("catalog-0", 15)
+        api.uids["shop-catalog-0"] = "c" * 8
+        cluster.inject(fault_injection.FORCE_DELETE, pod="catalog-0")
+        assert api.deleted[-1] == ("shop-catalog-0", "c" * 8, 0)
+        fault_route.assert_not_called()
+        api.uids["shop-catalog-0"] = "d" * 8
+        cluster.kill("catalog-0")
+        assert fault_route.call_args.kwargs["json"] == {"crash": True}
+        assert api.deleted[-1] == ("shop-catalog-0", "d" * 8, 0)
+
+
+@pytest.mark.parametrize(
+    "outcome", [requests.ConnectTimeout(), requests.ReadTimeout(), Mock(ok=False, text="no token")]
+)
+def test_a_replica_that_did_not_crash_is_not_deleted(
+    tmp_path: Path, fault_route: Mock, outcome: object
+) -> None:
+    """It would hand over, and that would pass for a crash."""
+    fault_route.side_effect = [outcome]
+    with fake_cluster(tmp_path) as (cluster, api):
+        with pytest.raises(FaultInjectionError, match="catalog-0"):
+            cluster.kill("catalog-0")
+        assert api.deleted == []
 
 
 def test_a_silent_api_server_hides_no_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -256,7 +295,8 @@ def test_another_pod_is_not_deleted(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 def test_the_agent_adds_faults(tmp_path: Path) -> None:
     """Without an agent the cluster can kill, cut by the fault routes, and scale."""
     with fake_cluster(tmp_path) as (cluster, api):
-        assert cluster.injectable() == {KILL, CUT, SLOW_DISK, fault_injection.SCALE}
+        verbs = {fault_injection.SCALE, fault_injection.FORCE_DELETE}
+        assert cluster.injectable() == {KILL, CUT, SLOW_DISK, *verbs}
         with pytest.raises(FaultInjectionError, match="cut-node"):
             cluster.inject(fault_injection.CUT_NODE, pod="catalog-0")
         cluster.inject(fault_injection.SCALE, role="catalog", replicas="5")

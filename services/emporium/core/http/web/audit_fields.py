@@ -22,7 +22,7 @@ SHOWN: Final = frozenset(
         *("lines", "quantity", "side", "type", "trade_type", "hold_seconds", "replaces"),
         *("require_on_sale", "keep_deadline"),
         *("if_state", "id", "leader_id", "clients", "action", "target", "from", "to", "ms"),
-        *("loss", "delay_ms", "duplicate", "cut", "disk_delay_ms", "disk_fails"),
+        *("loss", "delay_ms", "duplicate", "cut", "disk_delay_ms", "disk_fails", "crash"),
     )
 )
 """The fields that may be logged. Any other field, even a misspelled one, may hold a token, an

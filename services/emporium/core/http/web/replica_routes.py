@@ -5,7 +5,7 @@
 | `GET /v1/status` | public | the replica's status |
 | `GET /v1/digest` | operator | count and digest of its state, to compare replicas |
 | `GET /v1/faults` | operator | the injected faults of its streams and disk |
-| `POST /v1/faults` | operator | add one rule, `{"cut": [name, ...]}` or a disk fault |
+| `POST /v1/faults` | operator | add one rule, `{"cut": [name, ...]}` or a disk fault; or crash |
 | `DELETE /v1/faults` | operator | remove all faults |
 | `PUT /v1/voters/{id}` | operator | add a voter to the group, at its leader (PROTOCOL 1.5) |
 | `DELETE /v1/voters/{id}` | operator | remove a voter |
@@ -16,7 +16,7 @@ After a simulated crash (`fault_hooks`), only `recover` and the fault routes wor
 import re
 from collections.abc import Mapping
 from http import HTTPStatus
-from typing import Any, Final, Protocol
+from typing import Any, Final, NoReturn, Protocol
 
 from flask import Blueprint, Response
 
@@ -26,6 +26,7 @@ from emporium.core.http.web import web
 from emporium.core.http.web.digest_response import digest_response
 from emporium.core.http.web.nulls import without_nulls
 from emporium.core.ops import errors
+from emporium.core.ops.lifecycle import leave_at_once
 
 MOST_CUTS: Final = 16
 _NAME: Final = re.compile(r"(frontend|cache|catalog|order)-[0-9]{1,4}|\*")
@@ -33,7 +34,7 @@ _NAME_RULE: Final = "must be a process name such as catalog-1, or *"
 _VOTER: Final = re.compile("[0-4]")
 _VOTER_RULE: Final = "must be a replica id from 0 to 4"
 _DISK_FIELDS: Final = ("disk_delay_ms", "disk_fails")
-_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", *_DISK_FIELDS)
+_FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", "crash", *_DISK_FIELDS)
 
 
 class Faults(Protocol):
@@ -128,7 +129,10 @@ def blueprint(replica: Replica, limits: web.Limits, timeout_ms: float) -> Bluepr
     def set_fault() -> Response:
         web.require_operator(limits)
         web.parameters()
-        for rule in _rules(without_nulls(web.json_body(*_FAULT_FIELDS))):
+        document = without_nulls(web.json_body(*_FAULT_FIELDS))
+        if "crash" in document:
+            _crash(document)
+        for rule in _rules(document):
             try:
                 replica.faults.set_from_json(rule)
             except ValueError as error:
@@ -203,6 +207,14 @@ def _allow_hook(limits: web.Limits) -> None:
 
 def _faults(replica: Replica) -> Response:
     return web.answer({"faults": replica.faults.describe()}, 200, {"Cache-Control": "no-store"})
+
+
+def _crash(document: dict[str, Any]) -> NoReturn:
+    """End the process as SIGKILL would: without a response, a leadership transfer or closing the
+    journal. A pod has no other way to crash another pod, because a deletion sends SIGTERM."""
+    if document["crash"] is not True or len(document) > 1:
+        raise errors.BadRequest("crash", "`crash` must be true, and the only field")
+    leave_at_once("a crash was requested through /v1/faults", errors.FatalError.exit_code)
 
 
 def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:

@@ -1,6 +1,7 @@
 """The HTTP routes of a catalog replica."""
 
 import io
+import sys
 from typing import Any
 
 import pytest
@@ -10,7 +11,7 @@ from emporium.contracts.activity import FaultHookCalled
 from emporium.core.contracts.messages.audit_requests import CopyDigest
 from emporium.core.contracts.messages.catalog_requests import StateDigest
 from emporium.core.contracts.messages.failures import NotLeader, Unavailable
-from emporium.core.http.web import web
+from emporium.core.http.web import replica_routes, web
 from emporium.core.node.app import ReplicaDependencies, create_app
 from emporium.editions import find_edition
 from tests.support.fakes.fake_store import FakeStore
@@ -283,6 +284,9 @@ def test_a_disk_delay_fault_can_be_injected_without_naming_a_peer() -> None:
         ({"cut": ["x"]}, "cut"),
         ({"cut": ["catalog-1"] * 17}, "cut"),
         ({"cut": ["catalog-1"], "to": "catalog-1"}, "cut"),
+        ({"crash": False}, "crash"),
+        ({"crash": 1}, "crash"),
+        ({"crash": True, "to": "catalog-1"}, "crash"),
         ([], "body"),
     ],
 )
@@ -292,6 +296,14 @@ def test_an_invalid_fault_injection_request_gets_a_400_that_names_the_field(
     client, replica, _ = make(faults=True)
     assert is_problem(client.post("/v1/faults", json=body), 400, "bad-request", field)
     assert replica.faults.rules == []
+
+
+def test_only_the_operator_can_request_a_crash(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(replica_routes, "leave_at_once", lambda _reason, code: sys.exit(code))
+    client, _, _ = make()
+    assert client.post("/v1/faults", json={"crash": True}).status_code == 401
+    with pytest.raises(SystemExit):
+        client.post("/v1/faults", json={"crash": True}, headers=OPERATOR)
 
 
 def test_a_route_that_takes_no_body_rejects_a_request_with_a_body() -> None:
