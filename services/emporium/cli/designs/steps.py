@@ -23,6 +23,7 @@ from emporium.lab.bench.course.cost_by_tier import (
 from emporium.lab.bench.course.parameter_sweep import ParameterSweep, ParameterSweepResult
 from emporium.lab.bench.course.repeats import MIN_RUNS
 from emporium.lab.bench.course.replica_kills import ALTERNATE
+from emporium.lab.faults.runner import DETECTED
 from emporium.lab.report import evaluation, evaluation_plots, writer
 from emporium.lab.report import parameter_sweep as sweep_report
 from emporium.lab.report.customers import LOOKUP, CustomerReport
@@ -154,7 +155,9 @@ def sweep_checks(result: ParameterSweepResult) -> list[Finding]:
     answered, orders, *errors = clients.lines()
     all_verified = 0 < clients.orders == clients.verified
     best = max(each.report.cached_share(LOOKUP) for each in result.points)
-    leaders = [kill.name for kill in result.kills if kill.led]
+    leaders = [kill for kill in result.kills if kill.led]
+    crashed = bool(leaders) and all(kill.cause in (*DETECTED, "") for kill in leaders)
+    causes = ", ".join(f"{kill.name}: {kill.cause or 'cause not logged'}" for kill in leaders)
     return [
         Finding("clients noticed no failure", clients.good, "; ".join([answered, *errors])),
         Finding("every order was read back correctly", all_verified, orders),
@@ -163,5 +166,5 @@ def sweep_checks(result: ParameterSweepResult) -> list[Finding]:
             for cache, finding in result.replicas.items()
         ),
         Finding("the cache served lookups", best > 0, f"hit rate up to {best:.0%}"),
-        Finding("a leader was killed", bool(leaders), ", ".join(leaders)),
+        Finding("a leader was killed, and did not hand over", crashed, causes),
     ]

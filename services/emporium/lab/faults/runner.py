@@ -10,11 +10,13 @@ Callers whose faults overlap or span several steps use `inject` and `recover` di
 
 import contextlib
 import math
+import re
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from emporium.core.contracts.roles import GROUPS
+from emporium.core.replication.election import causes
 from emporium.lab.cluster.port import (
     Cluster,
     DeadlinePassedError,
@@ -26,6 +28,9 @@ from emporium.lab.faults.kinds import FaultKind
 # Election modes. `leader` prefers the replica with the highest ID as leader, and `raft` prefers
 # none. The third mode, `primary-backup`, prefers the lowest ID.
 LEADER, RAFT = "leader", "raft"
+DETECTED = (causes.REFUSED, causes.SILENCE)
+"""The causes of a change of leader in which the survivors have detected a failure."""
+_TAKEOVER = re.compile(r'message="leadership began" detail="epoch (\d+) \((\w+)')
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +96,15 @@ class FaultRunner:
     def wait_failover(self, outage: Outage) -> list[MemberStatus]:
         """Wait for a successor to each affected leader. Raises DeadlinePassedError."""
         return [self.wait_leader(leader.role, leader.epoch) for leader in outage.leaders]
+
+    def takeover_cause(self, leader: MemberStatus) -> str:
+        """Why a leader was replaced, from the log of its first successor. Empty if the store's log
+        level hides that. Raises FaultInjectionError."""
+        survivors = [each.name for each in self.replicas(leader.role) if each.name != leader.name]
+        log = "\n".join(line for name in survivors for line in self.cluster.events(name))
+        by_epoch = {int(epoch): cause for epoch, cause in _TAKEOVER.findall(log)}
+        later = [epoch for epoch in by_epoch if epoch > leader.epoch]
+        return by_epoch[min(later)] if later else ""
 
     def recover(self, outage: Outage) -> None:
         """End a fault. Raises FaultInjectionError after trying every target; the fault then stays

@@ -8,6 +8,7 @@ from emporium.client.catalog import stock_of
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.faults.runner import DETECTED
 from emporium.lab.scenarios import golden, log_marks
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
@@ -66,6 +67,13 @@ def _check_detected(context: ScenarioContext, victim: MemberStatus) -> None:
     name = f"the frontend detects the crash of {victim.name}"
     context.transcript.expect_event(name, FRONTEND, f"message=silent of={victim.name} ")
     context.transcript.show_events("catalog", ELECTION)
+
+
+def check_no_handover(context: ScenarioContext, leader: MemberStatus) -> None:
+    """Check the cause that a killed leader's successor has logged, unless the log hides it."""
+    if cause := context.takeover_cause(leader):
+        check = f"the other replicas detect the crash of {leader.name}"
+        context.check(check, cause in DETECTED, f"cause of the new leader: {cause}")
 
 
 def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
@@ -142,6 +150,7 @@ def primary_crashes(context: ScenarioContext) -> None:
     _crash(context, before, 5)
     after = context.wait_leader("catalog", before.epoch)
     context.new_epoch("catalog", before, after)
+    check_no_handover(context, before)
     check_even_load(context)
 
 

@@ -3,17 +3,22 @@
 import argparse
 import contextlib
 import json
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+import requests
 
 from emporium import Client
 from emporium.cli.designs.plan import DESIGNS
 from emporium.cli.designs.sites import ThisMachine
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.temporary_store import design_store
+from emporium.lab.bench.course.stores import DEADLINES
+from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.faults.runner import DETECTED, FaultRunner
 from emporium.lab.report.results import PASSED
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options
@@ -49,6 +54,39 @@ def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
         lines = [line for excerpt in result["transcript"] for line in excerpt["lines"]]
         assert any("GET /" in line or "Send request" in line for line in lines), result["name"]
     assert "Bearer" not in text
+
+
+@pytest.mark.slow
+def test_a_requested_crash_is_detected(tmp_path: Path) -> None:
+    """The leader exits without a response or a handover."""
+    with store_of("stock-bazaar", tmp_path) as cluster:
+        faults = FaultRunner(cluster, DEADLINES)
+        faults.wait_healthy()
+        leader = faults.settled_primary("order")
+        headers = {"Authorization": f"Bearer {cluster.operator_token()}"}
+        url = f"http://{leader.address}/v1/faults"
+        with pytest.raises(requests.ConnectionError):
+            requests.post(url, json={"crash": True}, headers=headers, timeout=30)
+        cluster.wait_until(lambda: faults.takeover_cause(leader), 60, "a successor is elected")
+        assert faults.takeover_cause(leader) in DETECTED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("design", "test"), [("stock-bazaar", "highest-id"), ("replicated-bookstore", "5")]
+)
+def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monkeypatch) -> None:
+    """The leader gets SIGTERM, as from the deletion of its pod."""
+    kill = LocalCluster.kill
+
+    def terminate(cluster, name) -> None:
+        kill(cluster, name, signal.SIGTERM)
+        cluster.wait_until(lambda: not cluster.member(name).running, 60, f"{name} has exited")
+
+    monkeypatch.setattr(LocalCluster, "kill", terminate)
+    with store_of(design, tmp_path) as cluster:
+        (result,) = runner.run(cluster, [test], tmp_path, print, Options()).results
+    assert any("shutdown" in each.detail for each in result.checks if not each.passed)
 
 
 @pytest.mark.long

@@ -34,6 +34,7 @@ class ReplicaKill:
     led: bool
     killed_s: float
     healthy_s: float  # when it was a voter again and had caught up
+    cause: str = ""  # of the change of leader, as the successor has logged it
 
     def since(self, start_s: float) -> ReplicaKill:
         """The kill with its times counted from `start_s`."""
@@ -53,7 +54,8 @@ def kill_replicas(
     for number in range(1, count + 1):
         runner.settled_primary("order")
         runner.wait_stable(CALM_S)
-        victim = leader = runner.primary("order").name
+        before = runner.primary("order")
+        victim = leader = before.name
         if victims == RANDOM:
             left = left or rng.sample(names, len(names))
             victim = left.pop()
@@ -62,6 +64,8 @@ def kill_replicas(
         with runner.outage(kinds.kill(cluster), runner.replica(victim)) as outage:
             time.sleep(rng.uniform(SHORTEST_S, LONGEST_S))
         kill = ReplicaKill(victim, victim == leader, outage.began_s, time.monotonic())
+        if kill.led:
+            kill = replace(kill, cause=runner.takeover_cause(before))
         led = " (leader)" if kill.led else ""
         absent_s = kill.healthy_s - kill.killed_s
         progress(f"  kill {number} of {count}: {victim}{led} recovered in {absent_s:.1f} s")

@@ -8,7 +8,7 @@ from emporium.admin.inspect.digests import Digest
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.scenarios.crash_scenarios import FAILBACK_S
+from emporium.lab.scenarios.crash_scenarios import FAILBACK_S, check_no_handover
 from emporium.lab.scenarios.market.customer import LARGE, MEDIUM, SMALL, STOCK, Customer
 from emporium.lab.scenarios.transcript import ELECTION, FRONTEND
 
@@ -76,10 +76,11 @@ def _check_leader(context: ScenarioContext, customer: Customer, check: str, name
             lambda: _leader_at_frontend(context) == name, context.options.takeover_s, check
         )
     wanted = context.replica(name)
-    # The bazaar names the leader's port, which all pods have in common.
     names = (wanted.replica, wanted.address.rpartition(":")[2])
     told = customer.send("GET", "/leader").parsed(lambda body: body["leader"])
     found = _leader_at_frontend(context)
+    # The bazaar's /leader has only the port, which all pods have in common.
+    context.transcript.write(f"→ {FRONTEND}: GET /v1/cluster", f"← the order leader is {found}")
     context.check(check, found == name and told in names, found)
 
 
@@ -99,11 +100,13 @@ def highest_id(context: ScenarioContext) -> None:
     _check_leader(context, customer, "the highest ID leads", highest.name)
     orders = [customer.order(item, SMALL)]
     context.wait_equal("order")
+    highest = context.replica(highest.name)  # with its epoch as the leader
     with _crashed(context, highest):
         transcript.say(f"{highest.name} is killed. The client goes on, without retries.")
         orders.append(customer.order(item, MEDIUM))
         _check_leader(context, customer, "the highest remaining ID takes over", second.name)
         customer.check_orders("orders from before and after the crash are correct", orders)
+        check_no_handover(context, highest)
         check = "the frontend detects the crash"
         transcript.expect_event(check, FRONTEND, f"message=silent of={highest.name} ")
         transcript.show_events("order", ELECTION)
