@@ -51,6 +51,11 @@ class Placement:
         used = {node for run in runs for nodes in run.values() for node in nodes}
         return bool(used) and used <= self.ec2
 
+    def describe_clients(self) -> str:
+        """A sentence that says where the clients ran."""
+        where = "in a pod of the store's cluster" if self.table().rows else "on the store's machine"
+        return f"The clients ran {where} instead, so no latency includes the Internet."
+
     def _servers(self) -> Nodes:
         return {name: nodes for name, nodes in self.tests.items() if name != CLIENT}
 
@@ -58,8 +63,9 @@ class Placement:
 @dataclass(frozen=True, slots=True)
 class OnMachines:
     """A `part` of a design's document that its steps cover only with a suitable placement. `needs`
-    describes that placement."""
+    describes that placement, and `instead` what ran without it."""
 
     part: str
     is_covered: Callable[[Placement], bool]
     needs: str
+    instead: Callable[[Placement], str] | None = None

@@ -34,6 +34,12 @@ _THREE_NODES: Final = "make designs CONTEXT=NAME on a cluster with three nodes"
 _ON_EC2: Final = OnMachines(
     "the latencies on EC2", Placement.is_on_ec2, "make designs CONTEXT=NAME after terraform apply"
 )
+_OUTSIDE_AWS: Final = OnMachines(
+    "clients on your own machine against a store on AWS",
+    lambda _placement: False,  # the temporary stores have no public address
+    "an AWS account: install the design there, and measure it with emporium sweep --url URL",
+    Placement.describe_clients,
+)
 _TEST_5: Final = OnMachines(
     "test 5: tests 1 to 4 with each server on its own node", Placement.are_apart, _THREE_NODES
 )
@@ -58,13 +64,17 @@ _ORDERS_APART: Final = OnMachines(
 _MARKET: Final = ("trade", "invalid-input", "invalidation", "catch-up", "highest-id")
 
 DESIGNS: Final = (
-    Design("bookstore", [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES], [_TEST_5, _ON_EC2]),
+    Design(
+        "bookstore",
+        [_tests("1-4", "catalog-restart"), _RESPONSE_TIMES],
+        [_TEST_5, _ON_EC2, _OUTSIDE_AWS],
+    ),
     Design(
         "replicated-bookstore",
         [Step("Tests", fault_tolerance.run), _RESPONSE_TIMES],
-        [*_TEST_9, _ON_EC2],
+        [*_TEST_9, _ON_EC2, _OUTSIDE_AWS],
     ),
-    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [_ON_EC2]),
+    Design("stock-bazaar", [_tests(*_MARKET), _sweep()], [_ON_EC2, _OUTSIDE_AWS]),
     Design(
         "toy-store",
         [_tests(*_MARKET, "restock", "database-failure", "catalog-failure"), _sweep()],

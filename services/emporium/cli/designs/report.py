@@ -97,7 +97,8 @@ def _coverage(design: Design, placement: Placement) -> list[Section]:
         if each.is_covered(placement):
             covered.append(f"This covers {each.part}.")
         else:
-            not_run.append(f"{each.part[0].upper()}{each.part[1:]}. This needs {each.needs}.")
+            text = f"{each.part[0].upper()}{each.part[1:]}. This needs {each.needs}."
+            not_run.append(f"{text} {each.instead(placement)}" if each.instead else text)
     table = placement.table()
     return [
         *([Section("Nodes", [table, Bullets(covered)])] if table.rows else []),

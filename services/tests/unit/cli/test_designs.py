@@ -168,9 +168,23 @@ def test_several_machines_are_covered_only_by_different_nodes(
     chosen = [each for each in DESIGNS if each.name == design]
     DesignsReport(chosen, ThisMachine()).write(tmp_path)
     ran, _, rest = (tmp_path / "report.md").read_text("utf-8").partition("Not run")
-    lines = rest.strip().splitlines()
+    lines = [line for line in rest.strip().splitlines() if "own machine" not in line]
     assert all(word in line for word, line in zip(not_run, lines, strict=True))
     assert all(f"| {name} | {', '.join(each)} |" in ran for name, each in placement.tests.items())
+
+
+@pytest.mark.parametrize("design", ["bookstore", "replicated-bookstore", "stock-bazaar"])
+@pytest.mark.parametrize(
+    ("placement", "instead"),
+    [(Placement(), "store's machine"), (Placement(THREE, {"off": THREE}, frozenset("abc")), "pod")],
+)
+def test_clients_outside_aws_are_not_run(design, placement, instead, tmp_path, monkeypatch) -> None:
+    """Not even on EC2. The report says where the clients ran."""
+    monkeypatch.setattr(ThisMachine, "placement", lambda *_: placement)
+    DesignsReport([each for each in DESIGNS if each.name == design], ThisMachine()).write(tmp_path)
+    not_run = (tmp_path / "report.md").read_text("utf-8").partition("Not run")[2]
+    (line,) = (each for each in not_run.splitlines() if "own machine" in each)
+    assert instead in line
 
 
 def test_fault_tolerance_is_shown_only_by_passed_tests() -> None:
@@ -265,6 +279,7 @@ KILL = ReplicaKill("order-2", led=True, killed_s=1.0, healthy_s=2.0)
         {"during_kills": replace(CLIENTS, verified=1)},
         {"replicas": {"frontend": BAD}},
         {"kills": [replace(KILL, led=False)]},
+        {"kills": [replace(KILL, cause="refused"), replace(KILL, cause="shutdown")]},
         {"points": [MeasuredPoint("frontend", 0, [CustomerReport([replace(HIT, cached=False)])])]},
     ],
 )
