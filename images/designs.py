@@ -1,6 +1,6 @@
 """`make designs CONTEXT=NAME`: runs the designs' tests and experiments on a Kubernetes cluster.
 
-The installer puts each store into a temporary namespace, and the chart's test Job runs the steps.
+The installer puts each design into a temporary namespace, and the chart's test Job runs the steps.
 Options other than those below go to Helm, as with `make install`.
 """
 
@@ -10,7 +10,7 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import reduce
+from dataclasses import replace
 from pathlib import Path
 from typing import Final, cast
 
@@ -21,11 +21,11 @@ import install
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.designs.__main__ import build_parser, run_chosen
 from emporium.cli.designs.placement import Nodes, Placement
-from emporium.cli.designs.sites import Experiment, Result, SiteError
+from emporium.cli.designs.sites import Experiment, SiteError
 from emporium.cli.shared.console import Console
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench.course import job
-from emporium_images._install import helm, scenario_job
+from emporium_images._install import helm, scenario_job, second_store
 from emporium_images._install.namespaces import TemporaryNamespaces
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import ROOT
@@ -33,12 +33,28 @@ from emporium_tools import signals
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
-RELEASE: Final = "design"
+RELEASE, SECOND_RELEASE = "design", "comparison"
 PROGRAM: Final = ("python3", "-m", job.__name__)
+SMALL_REQUESTS: Final = [
+    f"--set={role}.resources.requests.cpu=50m,{role}.resources.requests.memory=64Mi"
+    for role in ("frontend", "cache", "catalog", "order")
+]
+"""With these requests, two stores fit on one small node, or beside the store of Terraform."""
+_COUNTERPART: Final = {
+    "topologyKey": "kubernetes.io/hostname",
+    "labelSelector": {"matchLabels": {"app.kubernetes.io/instance": RELEASE}},
+    "matchLabelKeys": ["app.kubernetes.io/component", "apps.kubernetes.io/pod-index"],
+}
+SAME_NODES: Final = (
+    "--set-json=affinity.podAffinity.preferredDuringSchedulingIgnoredDuringExecution="
+    + json.dumps([{"weight": 100, "podAffinityTerm": _COUNTERPART}])
+)
+"""Each pod of the second store prefers the node of its counterpart in the first. Otherwise a hop
+between nodes or zones would pass for an effect of the cache."""
 
 
 class OnCluster:
-    """The `Site` whose stores are Helm releases. Only one is installed at a time."""
+    """The `Site` whose stores are Helm releases. Only one design is installed at a time."""
 
     def __init__(
         self, images: install.Images, namespaces: TemporaryNamespaces, options: Sequence[str]
@@ -63,21 +79,20 @@ class OnCluster:
         if len(nodes) > len(kernels) == 1 and all(kernels):
             size += ", which share one machine"
         return f"""The Kubernetes cluster has {size}. The clients run in a pod, so their latencies
-            include no network outside the cluster. The stores with and without a cache are measured
-            one after the other, so the spread does not cover a change of the cluster's load between
-            them. A store that has passed its tests is also measured. A crash is a pod's deletion
-            without a grace period, which leaves the process up to two seconds after SIGTERM. A
-            leader uses them to hand over, so its kill costs less here than the SIGKILL in a report
-            from one machine."""
+            include no network outside the cluster. A store that has passed its tests is also
+            measured. The stores with and without a cache are measured in alternation, or at the
+            same time if they simulate slow storage. In a crash, the replica's process exits at
+            once, without handing over or closing its files, and its pod is deleted."""
 
     def test(self, design: str, names: Sequence[str], directory: Path, console: Console) -> None:
         """See `Site`."""
         values = self._values(design, DesignLayout.of(design).cache_mode, 0)
         target, files = self._install(design, values, console), directory / "scenarios"
-        self.placement(design).tests, failure = _run_job(target, [job.TESTS, *names], files)
+        nodes, failure = _run_job(target, [job.TESTS, *names], files)
+        (self.placement(design).tests,) = nodes.values()
         self._reusable = [] if failure else values
 
-    def measure[R: Result](
+    def measure[R](
         self,
         design: str,
         experiment: Experiment[R],
@@ -86,16 +101,18 @@ class OnCluster:
         console: Console,
     ) -> R:
         """See `Site`."""
-        kind, results = type(experiment).__name__, list[R]()
-        for cache in caches:
-            target = self._install(design, self._values(design, cache, store_delay_ms), console)
-            with tempfile.TemporaryDirectory() as scratch:
-                task = [kind, msgspec.json.encode(experiment).decode()]
-                nodes, _ = _run_job(target, task, Path(scratch))
-                content = Path(scratch, job.RESULT).read_bytes()
-            self.placement(design).measurements[cache] = nodes
-            results.append(cast("R", msgspec.json.decode(content, type=job.EXPERIMENTS[kind][1])))
-        return reduce(lambda first, later: first.joined(later), results)
+        values, second_values = (self._values(design, each, store_delay_ms) for each in caches)
+        target = self._install(design, values, console)
+        second = replace(target, release=SECOND_RELEASE)
+        console.line(f"Installing a second store with cache mode {caches[1]} ...")
+        with _stopping_on_error():
+            self._upgrade(second, [*second_values, SAME_NODES])
+        kind = type(experiment).__name__
+        with tempfile.TemporaryDirectory() as scratch:
+            task = [kind, msgspec.json.encode(experiment).decode()]
+            self.placement(design).measurements, _ = _run_job(target, task, Path(scratch), second)
+            content = Path(scratch, job.RESULT).read_bytes()
+        return cast("R", msgspec.json.decode(content, type=job.EXPERIMENTS[kind][1]))
 
     def placement(self, design: str) -> Placement:
         """See `Site`."""
@@ -110,7 +127,7 @@ class OnCluster:
         """Helm's options for a store. Each process gets its own node if there are enough;
         otherwise the chart spreads each role's replicas."""
         file = os.path.relpath(ROOT / "charts" / "emporium" / f"values-{design}.yaml")
-        values = [f"--values={file}", f"--set=cache.mode={cache}"]
+        values = [f"--values={file}", f"--set=cache.mode={cache}", *SMALL_REQUESTS]
         if store_delay_ms:
             values.append(f"--set=simulate.storeDelayMs={store_delay_ms}")
         pods = sum(DesignLayout.of(design).counts.values()) + (1 if cache == "server" else 0)
@@ -128,12 +145,15 @@ class OnCluster:
                 self._namespaces.vacate(self._installed)
             target = self._installed = self._namespaces.create(f"emporium-{design}")
             console.line(f"Installing {design} in the namespace {target.namespace} ...")
-            plan = self._images.checked_plan(target, [*values, *self._options])
-            if not self._has_images:
-                self._images.provide()
-                self._has_images = True
-            helm.upgrade(target, plan.command, quiet=True)
+            self._upgrade(target, values)
         return target
+
+    def _upgrade(self, target: Target, values: Sequence[str]) -> None:
+        plan = self._images.checked_plan(target, [*values, *self._options])
+        if not self._has_images:
+            self._images.provide()
+            self._has_images = True
+        helm.upgrade(target, plan.command, quiet=True)
 
 
 def _labels(node: Object) -> Object:
@@ -145,13 +165,20 @@ def _is_open(node: Object) -> bool:
     return all(each["effect"] == "PreferNoSchedule" for each in node["spec"].get("taints", []))
 
 
-def _run_job(target: Target, task: Sequence[str], directory: Path) -> tuple[Nodes, str]:
-    """Run a task of `job`, and save its files. Returns the nodes, and the cause if the Job has
-    failed. Raises SiteError if it cannot run, and ToolError if it has ended without its files."""
+def _run_job(
+    target: Target, task: Sequence[str], directory: Path, second: Target | None = None
+) -> tuple[dict[str, Nodes], str]:
+    """Run a task of `job`, and save its files. Returns each store's nodes by cache mode, and the
+    cause if the Job has failed. Raises SiteError if it cannot run, and ToolError if it has ended
+    without its files."""
+
+    def adapt(rendered: Object, permissions: list[Object]) -> None:
+        rendered["spec"]["template"]["spec"]["containers"][0]["command"] = [*PROGRAM, *task]
+        if second:
+            second_store.admit(rendered, permissions, second, job.SECOND_STORE)
+
     with _stopping_on_error():
-        _, failure = scenario_job.execute(
-            target, (), lambda log: job.unpack(log, directory), [*PROGRAM, *task]
-        )
+        _, failure = scenario_job.execute(target, (), lambda log: job.unpack(log, directory), adapt)
     if not (directory / job.NODES).exists():
         raise ToolError(f"the Job ended without a result{failure}; its log is above")
     return json.loads((directory / job.NODES).read_text("utf-8")), failure

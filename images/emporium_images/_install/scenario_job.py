@@ -52,20 +52,19 @@ def execute(
     target: Target,
     names: Sequence[str],
     sift: Callable[[Iterator[str]], Iterator[str]] = iter,
-    command: Sequence[str] = (),
+    adapt: Callable[[Object, list[Object]], None] = lambda _job, _permissions: None,
 ) -> tuple[list[str], str]:
-    """Run the Job, and show the lines of its log that `sift` passes on. A `command` replaces the
-    Job's program. Returns the report's lines, and the cause if the Job has failed. Raises ToolError
-    if it cannot run."""
+    """Run the Job, and show the lines of its log that `sift` passes on. `adapt` may change the
+    Job and its permissions first. Returns the report's lines, and the cause if the Job has failed.
+    Raises ToolError if it cannot run."""
     owner = next(iter(Rollout(target).sets.values()), None)
     if owner is None:
         raise ToolError(
             f"namespace {target.namespace} has no store with the release name {target.release}",
             "install it first, or set NAMESPACE, RELEASE or CONTEXT",
         )
-    job, permissions = _render(target, names)
-    if command:
-        job["spec"]["template"]["spec"]["containers"][0]["command"] = list(command)
+    job, permissions = render(target, names)
+    adapt(job, permissions)
     name = job["metadata"]["name"]
     _require_no_other_run(target)
     _delete(target, name)
@@ -82,7 +81,7 @@ def execute(
     return report, failure
 
 
-def _render(target: Target, names: Sequence[str]) -> tuple[Object, list[Object]]:
+def render(target: Target, names: Sequence[str]) -> tuple[Object, list[Object]]:
     """The Job and its permissions, under names that the release does not use. The chart rejects a
     real shop here, before anything is created."""
     values = {"enabled": True, "run": "scenarios", "args": list(names)}

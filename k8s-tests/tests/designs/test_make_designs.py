@@ -1,5 +1,6 @@
 """`make designs CONTEXT=NAME` reports from the cluster, and leaves it as it was."""
 
+import json
 import os
 import re
 import signal
@@ -20,7 +21,7 @@ MakeDesigns = Callable[..., int]
 
 @pytest.fixture
 def make_designs(empty: Shop, tmp_path: Path) -> Iterator[MakeDesigns]:
-    """Runs the bookstore with options for Helm, presses Ctrl-C at a line with the text `stop_at`,
+    """Runs a design with options for Helm, presses Ctrl-C at a line with the text `stop_at`,
     and returns the exit code. The namespaces, the volumes and the kubeconfig must not change."""
     if empty.cluster.kind == CONTEXT:
         pytest.skip("requires a cluster that can load images")
@@ -29,9 +30,9 @@ def make_designs(empty: Shop, tmp_path: Path) -> Iterator[MakeDesigns]:
         objects = empty.kubectl.items("namespaces,persistentvolumes")
         return {each["metadata"]["name"] for each in objects}, empty.kubectl.text("config", "view")
 
-    def make(options: str = "", stop_at: str = "") -> int:
+    def make(options: str = "", stop_at: str = "", like: str = "bookstore") -> int:
         objects, kubeconfig = state()
-        command = ["make", "designs", "LIKE=bookstore", f"CONTEXT={empty.kubectl.context}"]
+        command = ["make", "designs", f"LIKE={like}", f"CONTEXT={empty.kubectl.context}"]
         command.append(f"ARGS=--output={tmp_path} {options}")
         with started(
             command, cwd=ROOT, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
@@ -66,7 +67,20 @@ def test_a_design_is_tested_and_measured(
     assert nodes["client"] in known
     servers = {nodes[f"{role}-0"] for role in ("frontend", "catalog", "order")}
     assert servers <= known
+    assert "| measured with cache off | measured with cache server |" in ran
     assert ("Test 5" in not_run) == (len(servers) < 3)
+
+
+def test_a_killed_leader_does_not_hand_over(make_designs: MakeDesigns, tmp_path: Path) -> None:
+    """Its successor logs a detected failure, in the tests and in the experiment."""
+    assert make_designs(like="stock-bazaar") == 0
+    text = (tmp_path / "report.md").read_text("utf-8")
+    causes = set(re.findall(r"leadership began.*epoch \d+ \((\w+): order-2 ", text))
+    kills = json.loads((tmp_path / "stock-bazaar/sweep.json").read_text("utf-8"))["kills"]
+    for found in (causes, {each["cause"] for each in kills if each["led"]}):
+        assert found
+        assert found <= {"refused", "silence"}
+    assert "the order leader is order-1" in text
 
 
 def test_ctrl_c_removes_even_retained_volumes(

@@ -1,6 +1,10 @@
 """Each design's values file installs the store that `emporium up --like NAME` starts."""
 
+import json
+
 import pytest
+from emporium_images._install import scenario_job, second_store
+from emporium_images._install.target import Target
 
 from emporium.admin.local_store.environment import preset_environment
 from emporium.core.contracts.roles import ROLES
@@ -39,3 +43,37 @@ def test_a_values_file_equals_its_preset(name, tmp_path):
             (tmp_path / "items").write_text(config["data"]["items"])
             items = read_items(str(tmp_path / "items"), local.edition)
     assert items == find_edition(local.edition, name).items
+
+
+@pytest.mark.parametrize("isolated", [True, False])
+def test_the_job_of_one_release_can_use_a_second_store(isolated, monkeypatch):
+    """It gets that store's settings and token, and policies only if the pods are isolated."""
+
+    def rendered(target, _names):
+        values = {"client": {"job": {"enabled": True}}, "networkPolicy": {"enabled": isolated}}
+        text = chart.render_text(values=values).replace('"bookstore"', f'"{target.release}"')
+        objects = chart.parse(text.replace("bookstore-emporium", target.release))
+        own = [each for each in objects if "-client" in each["metadata"]["name"]]
+        (job,) = (each for each in own if "podFailurePolicy" in each.get("spec", {}))
+        return job, chart.of_kind(own, "NetworkPolicy")
+
+    monkeypatch.setattr(scenario_job, "render", rendered)
+    job, added = rendered(Target("", "", "first"), ())[0], []
+    second_store.admit(job, added, Target("", "", "second"), "SECOND")
+
+    pod = job["spec"]["template"]
+    (container,) = pod["spec"]["containers"]
+    environ = json.loads(container["env"][-1]["value"])
+    assert environ["EMPORIUM_FRONTEND"].startswith("second-frontend-0.")
+    directory = environ["EMPORIUM_OPERATOR_TOKEN_FILE"].rpartition("/")[0]
+    (name,) = (each["name"] for each in container["volumeMounts"] if each["mountPath"] == directory)
+    (volume,) = (each for each in pod["spec"]["volumes"] if each["name"] == name)
+    assert volume["projected"]["sources"][0]["secret"]["name"].startswith("second")
+
+    assert bool(added) == isolated
+    if isolated:
+        client = {"matchLabels": pod["metadata"]["labels"]}
+        ingress, egress = (each["spec"] for each in added)
+        assert ingress["ingress"] == [{"from": [{"podSelector": client}]}]
+        assert egress["podSelector"] == client
+        assert '"second"' in json.dumps(egress["egress"])

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
-from typing import Protocol, Self
+from typing import Protocol
 
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.designs.placement import Placement
@@ -17,14 +17,7 @@ from emporium.lab.cluster.port import Cluster
 from emporium.local.modes import settings_of
 
 
-class Result(Protocol):
-    """The figures of an experiment."""
-
-    def joined(self, other: Self) -> Self:
-        """These figures and those of stores with later cache modes."""
-
-
-class Experiment[R: Result](Protocol):
+class Experiment[R](Protocol):
     """A measurement that needs only the `Cluster` interface."""
 
     def run(self, clusters: Mapping[str, Cluster], progress: Callable[[str], None]) -> R:
@@ -44,7 +37,7 @@ class Site(Protocol):
     def test(self, design: str, names: Sequence[str], directory: Path, console: Console) -> None:
         """Run scenarios on a fresh store, and put their files into `directory`/scenarios."""
 
-    def measure[R: Result](
+    def measure[R](
         self,
         design: str,
         experiment: Experiment[R],
@@ -52,7 +45,7 @@ class Site(Protocol):
         store_delay_ms: int,
         console: Console,
     ) -> R:
-        """Run an experiment on a store with ample stock for each cache mode."""
+        """Run an experiment on a store with ample stock for each of two cache modes."""
 
     def placement(self, design: str, /) -> Placement:
         """The nodes on which the design's steps have run."""
@@ -73,7 +66,7 @@ class ThisMachine:
         arguments = build_parser("scenarios").parse_args(words)
         arguments.run(arguments, console)
 
-    def measure[R: Result](
+    def measure[R](
         self,
         design: str,
         experiment: Experiment[R],

@@ -10,7 +10,7 @@ import math
 import statistics
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from itertools import product
 from typing import Any
 from urllib.parse import urlsplit
@@ -109,11 +109,6 @@ class Evaluation:
     def lifetime(self, mode: str) -> CopyLifetime:
         """The invalidation cycle's result for a cache mode. Raises KeyError."""
         return {lifetime.mode: lifetime for lifetime in self.lifetimes}[mode]
-
-    def joined(self, other: Evaluation) -> Evaluation:
-        """These results and those of other stores."""
-        lifetimes = self.lifetimes + other.lifetimes
-        return replace(self, cells=self.cells + other.cells, lifetimes=lifetimes)
 
     def figures(self) -> dict[str, Any]:
         """The results as JSON, with the means over the runs."""

@@ -1,7 +1,8 @@
 """The program of the test Job's pod during `make designs CONTEXT=NAME`.
 
     job tests NAME...         run these scenarios, as the test Job does
-    job EXPERIMENT SETTINGS   run one of `EXPERIMENTS`, whose fields are given as JSON
+    job EXPERIMENT SETTINGS   run one of `EXPERIMENTS`, whose fields are given as JSON, on the
+                              Job's own store and on the `SECOND_STORE`
 
 The files of a pod that has ended cannot be read, so it finally prints its report directory as an
 archive, which `unpack` finds in the log.
@@ -10,10 +11,11 @@ archive, which `unpack` finds in the log.
 import base64
 import io
 import itertools
+import json
 import os
 import sys
 import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -34,6 +36,8 @@ EXPERIMENTS: Final[dict[str, tuple[Any, Any]]] = {
     ParameterSweep.__name__: (ParameterSweep, ParameterSweepResult),
 }
 """Each experiment's class, and the class of its result."""
+SECOND_STORE: Final = "SECOND_STORE"
+"""The variable with the environment of a second store's client, as a JSON object."""
 RESULT, NODES = "result.json", "nodes.json"
 BEGIN, END = "--- files ---", "--- end of files ---"
 
@@ -43,32 +47,43 @@ def main(arguments: Sequence[str]) -> int:
     output, api = Path(REPORT), InPodApi(os.environ[job.NAMESPACE])
     task, *words = arguments
     before = api.pods()
-    code = job.main(words) if task == TESTS else _measure(task, words[0], output)
-    writer.write_json(output / NODES, nodes_of([*before, *api.pods()], os.environ[job.STORE]))
+    stores: list[Mapping[str, str]] = [os.environ]
+    if task == TESTS:
+        code = job.main(words)
+    else:
+        stores.append(json.loads(os.environ[SECOND_STORE]))
+        code = _measure(task, words[0], stores, output)
+    pods = [*before, *api.pods()]
+    nodes = {each["EMPORIUM_CACHE_MODE"]: nodes_of(pods, each[job.STORE]) for each in stores}
+    writer.write_json(output / NODES, nodes)
     print(*pack(output), sep="\n", flush=True)
     return code
 
 
-def _measure(name: str, settings: str, output: Path) -> int:
+def _measure(name: str, settings: str, stores: Sequence[Mapping[str, str]], output: Path) -> int:
     experiment = msgspec.json.decode(settings, type=EXPERIMENTS[name][0])
-    cluster = job.connect(os.environ, output, ())
-    if cluster.ports.ca_file:
-        sys.exit("the experiments require plain HTTP; install the designs without TLS")
-    settle(cluster)
-    stock_up(cluster)
-    result = experiment.run({cluster.cache_mode(): cluster}, partial(print, flush=True))
+    connected = [job.connect(each, output, ()) for each in stores]
+    clusters = {each.cache_mode(): each for each in connected}
+    if len(clusters) < len(stores):
+        sys.exit("the experiments compare two cache modes; remove cache.mode from ARGS")
+    for cluster in connected:
+        if cluster.ports.ca_file:
+            sys.exit("the experiments require plain HTTP; install the designs without TLS")
+        settle(cluster)
+        stock_up(cluster)
+    result = experiment.run(clusters, partial(print, flush=True))
     (output / RESULT).write_bytes(msgspec.json.encode(result))
     return os.EX_OK
 
 
 def nodes_of(pods: Sequence[dict[str, Any]], store: str) -> dict[str, list[str]]:
-    """The nodes of each process, such as `order-2`, and of the `client`. A pod that was deleted may
+    """The nodes of a store's processes, such as `order-2`, and of the `client`. A deleted pod may
     have returned on another node."""
     found: dict[str, set[str]] = {}
     for pod in pods:
         name = pod["metadata"]["name"]
-        if name.startswith(f"{store}-") and pod["status"].get("phase") == "Running":
-            is_client = pod["metadata"]["labels"].get("app.kubernetes.io/component") == "client"
+        is_client = pod["metadata"]["labels"].get("app.kubernetes.io/component") == "client"
+        if (is_client or name.startswith(f"{store}-")) and pod["status"].get("phase") == "Running":
             process = "client" if is_client else name.removeprefix(f"{store}-")
             found.setdefault(process, set()).add(pod["spec"]["nodeName"])
     return {process: sorted(nodes) for process, nodes in sorted(found.items())}

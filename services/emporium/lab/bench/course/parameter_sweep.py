@@ -74,13 +74,13 @@ class ParameterSweep:
         return min(repeats.RUNS, self.visits.iterations)
 
     def run(self, clusters: Mapping[str, Cluster], progress: Progress) -> ParameterSweepResult:
-        """Measure stores with ample stock, given for some or all of `caches`. Raises StoreError,
+        """Measure stores with ample stock, given for each of `caches`. Raises StoreError,
         FaultInjectionError and DeadlinePassedError."""
         for cluster in clusters.values():
             settle(cluster)
         frontends = {cache: cluster.frontends() for cache, cluster in clusters.items()}
         result = ParameterSweepResult(self, points=_measure_points(self, frontends, progress))
-        if self.kill != NONE and self.caches[0] in clusters:
+        if self.kill != NONE:
             result.kills, result.during_kills = _kills(self, clusters[self.caches[0]], progress)
         for cache, cluster in clusters.items():
             result.replicas[cache] = compare_replicas(cluster, self.orders_file)
@@ -149,11 +149,6 @@ class ParameterSweepResult:
             if kill.killed_s - each.latency_ms / 1000 <= each.began_s <= kill.healthy_s
         )
         return max(overlapping, default=None)
-
-    def joined(self, other: ParameterSweepResult) -> ParameterSweepResult:
-        """These results and those of the later cache modes, whose stores have no kills."""
-        replicas = self.replicas | other.replicas
-        return replace(self, points=self.points + other.points, replicas=replicas)
 
 
 def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:

@@ -31,7 +31,7 @@ def test_an_experiment_reaches_the_pod_unchanged(experiment):
 
 
 def test_every_node_of_a_process_is_named():
-    """Finished pods, such as Helm's hooks, are no clients."""
+    """Finished pods, such as Helm's hooks, are no clients. Two stores have the same client."""
 
     def pod(name, node, phase="Running"):
         labels = {"app.kubernetes.io/component": name.partition("-")[0]}
@@ -41,3 +41,4 @@ def test_every_node_of_a_process_is_named():
     pods = [pod("order-0", "b"), pod("order-0", "a"), pod("client-test-x1", "c")]
     pods.append(pod("client-setup", "d", "Succeeded"))
     assert job.nodes_of(pods, "shop") == {"client": ["c"], "order-0": ["a", "b"]}
+    assert job.nodes_of(pods, "second") == {"client": ["c"]}
