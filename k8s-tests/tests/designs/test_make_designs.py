@@ -79,7 +79,7 @@ def test_a_killed_leader_does_not_hand_over(make_designs: MakeDesigns, tmp_path:
     kills = json.loads((tmp_path / "stock-bazaar/sweep.json").read_text("utf-8"))["kills"]
     for found in (causes, {each["cause"] for each in kills if each["led"]}):
         assert found
-        assert found <= {"refused", "silence"}
+        assert found <= {"refused_connections", "silence"}
     assert "the order leader is order-1" in text
 
 

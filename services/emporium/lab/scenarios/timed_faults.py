@@ -18,7 +18,7 @@ from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 
-FaultAction = Callable[[str], None]
+FaultAction = Callable[[str], object]
 """Injects a fault into the named process, or ends it."""
 Compare = Callable[[MemberStatus, MemberStatus], bool]
 """A function that tells whether a fault had its effect, given the replica's status before and after

@@ -279,7 +279,7 @@ KILL = ReplicaKill("order-2", led=True, killed_s=1.0, healthy_s=2.0)
         {"during_kills": replace(CLIENTS, verified=1)},
         {"replicas": {"frontend": BAD}},
         {"kills": [replace(KILL, led=False)]},
-        {"kills": [replace(KILL, cause="refused"), replace(KILL, cause="shutdown")]},
+        {"kills": [replace(KILL, cause="silence"), replace(KILL, cause="shutdown")]},
         {"points": [MeasuredPoint("frontend", 0, [CustomerReport([replace(HIT, cached=False)])])]},
     ],
 )
