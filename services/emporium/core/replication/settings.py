@@ -46,7 +46,8 @@ class CoreSettings:
     pending_reads: int = 4_096
     steady_ms: float = 2_000.0  # how long a returning replica must be healthy before a failback
     join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
-    # The interval between appends to a follower that the majority does not need (PROTOCOL 1.16).
+    # How long a commit may take before the entries also go to the followers that the majority did
+    # not need (PROTOCOL 1.16). With 0, every follower gets each entry at once.
     spare_batch_ms: float = 0.0
     # Limits how much ledger and snapshot data one step of the core writes to disk. A unit is 2 KiB
     # of text, or one lookup key in the row table's database index (see `pieces.py`).

@@ -29,6 +29,8 @@ class Replicator:
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
         self._batch_due = self._retry_due = math.inf
         self._resend_ms = 2 * replica.settings.heartbeat_interval_ms
+        # The commit index that entries wait behind, and when the next commit is overdue.
+        self._waiting_behind, self._overdue = -1, math.inf
 
     def flush(self) -> bool:
         """Send each peer the entries, confirmation round and commit index that it lacks. Return
@@ -39,9 +41,10 @@ class Replicator:
             # A sole voter is its own majority, so its round is confirmed without any response.
             self.tracker.confirm_rounds()
         self._batch_due = self._retry_due = math.inf
+        self._watch_commit()
         for peer in replica.peers:
             progress = self.tracker.progress(peer)
-            due = progress.sent + replica.settings.spare_batch_ms
+            due = min(progress.sent + replica.settings.heartbeat_interval_ms, self._overdue)
             if replica.now < due and not new_round and self._may_defer(progress):
                 self._batch_due = min(self._batch_due, due)
                 continue
@@ -61,15 +64,25 @@ class Replicator:
         """When a spare follower's batch is due."""
         return self._batch_due
 
+    def _watch_commit(self) -> None:
+        """Set the time at which the next commit is overdue, so that spare followers must help."""
+        replica = self.replica
+        if replica.commit == replica.log.last_index:
+            self._waiting_behind, self._overdue = -1, math.inf
+        elif self._waiting_behind != replica.commit:
+            self._waiting_behind = replica.commit
+            self._overdue = replica.now + replica.settings.spare_batch_ms
+
     def _may_defer(self, progress: Progress) -> bool:
-        """Whether sending can be delayed: the peer is a spare follower that lacks less than a batch
-        of entries, and no read or leadership transfer waits for it."""
+        """Whether sending can be delayed: the peer is a spare follower that lacks less than half a
+        batch, so that it stays caught up, and no read or leadership transfer waits for it."""
         replica = self.replica
         return (
             progress.spare
+            and replica.settings.spare_batch_ms > 0
             and progress.next
             <= replica.log.last_index
-            < progress.match + replica.settings.batch_entries
+            < progress.match + replica.settings.batch_entries / 2
             and replica.state is State.LEADER
             and replica.now - progress.wants_reads > replica.timeout
         )

@@ -22,6 +22,7 @@ class Leader:
         answer = m.Appended(1, accepted=True, match=self.parts.replica.log.last_index, round=0)
         for peer in peers:
             self.replicator.on_appended(self.parts.peer(peer), answer)
+        self.parts.replica.commit = answer.match
 
     def step(self, entries, ms=1):
         """Append entries. Returns how many each peer is sent."""
@@ -32,24 +33,35 @@ class Leader:
 
 
 def test_a_follower_not_needed_for_the_majority_gets_entries_in_batches():
-    """The leader wakes up to send the batch. An entry after a pause goes to all followers at
-    once."""
+    """While commits succeed, a batch covers a heartbeat interval. The leader wakes up to send it.
+    An entry after a pause goes to all followers at once."""
     leader = Leader()
     for _ in range(3):
-        assert leader.step(1) == {1: 1}
+        assert leader.step(1, ms=20) == {1: 1}
         leader.acknowledge(1)
-    assert leader.replicator.wake_at() == 11
-    assert leader.step(0, ms=7) == {2: 3}
+    assert leader.step(0) == {}
+    assert leader.replicator.wake_at() == 101
+    assert leader.step(0, ms=39) == {2: 3}
     assert leader.replicator.wake_at() == math.inf
     leader.acknowledge(2)
-    assert leader.step(1, ms=10) == {1: 1, 2: 1}
+    assert leader.step(1, ms=100) == {1: 1, 2: 1}
+
+
+def test_each_commit_restarts_the_wait_for_the_next():
+    """Under load, some entry is always uncommitted, although no commit is overdue."""
+    leader = Leader()
+    leader.step(1)
+    for _ in range(5):
+        leader.acknowledge(1)
+        assert leader.step(1, ms=6) == {1: 1}
 
 
 def test_a_follower_that_overtakes_a_stalled_follower_gets_entries_at_once_not_in_batches():
     """The two followers then swap roles."""
     leader = Leader()
     assert leader.step(1) == {1: 1}
-    assert leader.step(0, ms=9) == {2: 1}
+    assert leader.replicator.wake_at() == 12
+    assert leader.step(0, ms=10) == {2: 1}
     leader.acknowledge(2)
     assert leader.step(1) == {1: 1, 2: 1}
     leader.acknowledge(2, 1)
@@ -60,7 +72,7 @@ def test_entries_for_a_voter_are_not_deferred_because_a_learner_acknowledges_fir
     """A learner's acknowledgements commit nothing."""
     leader = Leader()
     leader.parts.peer(1).incarnation = leader.parts.tracker.progress(1).incarnation = "new"
-    leader.step(1, ms=10)
+    leader.step(1, ms=100)
     leader.acknowledge(1, 2)
     assert 2 in leader.step(1)
 
@@ -76,4 +88,4 @@ def test_a_spare_follower_gets_entries_at_once_during_reads_a_leadership_transfe
         leader.parts.rounds.want()
     elif waiting == "transfer":
         leader.parts.replica.state = State.TRANSFERRING
-    assert leader.step(300 if waiting == "backlog" else 1)[2]
+    assert leader.step(130 if waiting == "backlog" else 1)[2]
