@@ -1,8 +1,8 @@
 """Proposes the catalog's ledger rows to the order group's log in sequence, with retries.
 
 The code calls every ledger row a `sale`. One log entry records a batch of rows. If no client waits
-for the order group's commit (`order.acknowledge: sold`), the recorder pauses briefly to collect a
-larger batch.
+for the order group's commit (`order.acknowledge: sold`), the recorder pauses to collect a larger
+batch. A read that needs the waiting rows ends the pause, and a long poll of the feed shortens it.
 """
 
 from collections.abc import Callable, Sequence
@@ -20,6 +20,7 @@ from emporium.roles.order.sequencer import SaleSequencer
 from emporium.roles.order.state_machine import OrderState
 
 AGAIN_MS = 50.0  # pause after a proposal that failed
+FEED_PAUSE_MS = 50.0  # the longest batching pause while a feed consumer waits
 BATCH_SALES = 128  # the maximum number of rows in one log entry
 
 Recorded = Callable[[Context, LedgerRecord, int], None]
@@ -49,6 +50,7 @@ class SaleRecorder:
         self._interrupted = interrupted
         self._pause_ms = pause_ms
         self._stopped = True
+        self._feed_awaited_until = -inf
         # This group's feature level. A row that needs a higher level waits until the level rises.
         self._level = levels.BASE
         self._forget()
@@ -74,7 +76,18 @@ class SaleRecorder:
         if not self._pause_ms or ready >= BATCH_SALES:
             self._propose(context)
         elif self._propose_at == inf:
+            self._paused_at = context.now
             self._propose_at = context.now + self._pause_ms
+            self._shorten_for_feed()
+
+    def feed_awaited(self, until: float) -> None:
+        """Keep the batching pauses short, because a long poll waits for rows until this time."""
+        self._feed_awaited_until = max(self._feed_awaited_until, until)
+        self._shorten_for_feed()
+
+    def _shorten_for_feed(self) -> None:
+        if self._propose_at < inf and self._paused_at < self._feed_awaited_until:
+            self._propose_at = min(self._propose_at, self._paused_at + FEED_PAUSE_MS)
 
     def hurry(self, context: Context) -> None:
         """End the batching pause in this step, because a read needs the waiting rows."""
@@ -101,7 +114,7 @@ class SaleRecorder:
 
     def _forget(self) -> None:
         self._failed = False
-        self._again_at = self._propose_at = inf
+        self._again_at = self._propose_at = self._paused_at = inf
         self.proposed: set[str] = set()  # the idempotency keys of the rows in pending proposals
 
     def _propose(self, context: Context) -> None:

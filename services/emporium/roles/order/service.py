@@ -63,7 +63,7 @@ from emporium.roles.order.submissions import MAX_LINES_IN_FLIGHT, Submissions
 
 # The maximum number of requests that wait for a commit, a read or another replica.
 OPEN_LIMIT = 4_096
-RECORD_PAUSE_MS = 50.0  # the batching pause when no client waits for the order group's commit
+RECORD_PAUSE_MS = 250.0  # the batching pause when no client waits for the order group's commit
 
 
 class OrderService(Prefetching):

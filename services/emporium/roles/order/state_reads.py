@@ -158,6 +158,7 @@ class StateReads:
         request, or when the requested wait is over."""
         query: AwaitFeed = request.payload
         until = min(context.now + min(query.wait_ms, MAX_WAIT_MS), request.deadline)
+        self._recorder.feed_awaited(until)
         yield from self._lookups.wait(context, lambda: self._state.watermark != query.length, until)
         return HeldReply(LedgerLength(self._state.watermark))
 

@@ -16,6 +16,7 @@ from emporium.core.replication import wire
 from emporium.lab.checkers.shop import check
 from emporium.lab.checkers.shop_model import ShopModel
 from emporium.roles.catalog.items.restocker import RestockPlan
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.simulation.clients.shop_recorder import events_of
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cart, confirm, key
@@ -143,12 +144,12 @@ def test_after_a_clock_reset_a_retry_is_marked_as_repeated_and_a_new_purchase_is
     shop = shop_with(step)
     shop.lost = () if recorded else (object,)
     shop.operate(RESET)
-    shop.wait(100)
+    shop.wait(RECORD_PAUSE_MS)
     shop.lost = (object,)
     old, new = (Purchase("a", 1, "buy", key(), forwarded=False) for _ in range(2))
     plain = requests.PlaceOrder(old.request_id, (requests.CartLine("a", 1),))
     shop.state.ordering.place(shop.catalog.context.applied, wall(shop), plain, "")
-    shop.wait(100)
+    shop.wait(RECORD_PAUSE_MS)
     shop.lost = ()
     shop.race(old, new)
     shop.wait(600)

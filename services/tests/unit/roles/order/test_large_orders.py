@@ -9,6 +9,7 @@ from emporium.core.contracts.messages.events import ItemState
 from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.ledger import order_book, sales
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from emporium.roles.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, edit, key
 from tests.support.sampling import sampled
@@ -31,7 +32,7 @@ def test_cancellations_of_large_orders_count_toward_the_limit_of_lines_in_flight
     admitted = 1 + MAX_LINES_IN_FLIGHT // len(LINES)
     for number in range(admitted + 1):
         store.ask(cart(*LINES, customer=f"c{number}"))
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     *replies, last = store.race(*(cancel(number + 1) for number in range(admitted + 1)))
     assert {reply.order.state for reply in replies} == {"cancelled"}
     assert isinstance(last, Overloaded)

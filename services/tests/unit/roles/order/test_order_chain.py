@@ -23,6 +23,7 @@ from emporium.core.contracts.messages.order_requests import (
 from emporium.core.ledger.sales import next_chain
 from emporium.core.replication import wire
 from emporium.roles.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START
 from tests.support.in_memory.orders_bench import SALES, buy, purchase, registered
@@ -170,6 +171,6 @@ def test_a_second_ledger_row_that_cancels_the_same_order_is_a_mismatch_and_is_no
     ledger = store.state.ledger
     first = ledger.record(ledger.length)
     ledger.add_event(store.catalog.context.applied, first.stamp, first.change, first.request_id)
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert store.orders.service.status()["ledger_mismatch"]
     assert store.order_state.watermark == first.number

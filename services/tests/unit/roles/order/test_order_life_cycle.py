@@ -24,6 +24,7 @@ from emporium.core.replication.snapshots.rows import Rows
 from emporium.core.storage.journal import Journal
 from emporium.roles.catalog.items.restocker import RestockPlan
 from emporium.roles.catalog.state_machine import CatalogState
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 
@@ -136,10 +137,10 @@ def test_an_item_whose_last_unit_is_held_is_restocked_automatically_only_after_t
     """A hold may still return its units to the stock."""
     store = WiredShop(restock=RestockPlan(below=1, level=7, interval_ms=100))
     store.ask(cart(("b", 1), hold_seconds=60))
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert store.units("b") == (0, 1)
     store.ask(confirm(1))
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert store.feed()[-1].items[0].stock == 7
 
 
@@ -158,7 +159,7 @@ def test_order_numbers_have_no_gaps_although_other_events_share_the_ledger(store
         for number, each in enumerate(keys, 1):
             assert store.ask(ReadOrder(number, "linearizable")).sale.request_id == each
             assert store.ask(FindPurchase(each)).number == number
-        store.wait(100)
+        store.wait(RECORD_PAUSE_MS)
     own = store.ask(shop.ListOrders(3, 2, "linearizable", "c"))
     assert ([order.number for order in own.orders], own.more) == ([6, 9], True)
 
@@ -205,7 +206,7 @@ def test_the_largest_carts_are_recorded_in_log_entries_below_one_mebibyte(store)
     names = [f"{n:064}" for n in range(shop_limits.MAX_LINES)]
     store.operate(shop.CreateItems(key(), tuple(ItemState(n, "t", "", 10**8, 9) for n in names)))
     store.race(*(cart(*((name, 1) for name in names)) for _ in range(8)))
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert store.order_state.orders.orders == 8
     assert max(map(len, store.orders.log)) < 1 << 20
 

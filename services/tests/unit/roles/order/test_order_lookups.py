@@ -32,9 +32,11 @@ from emporium.core.contracts.messages.order_requests import (
     ReadOrder,
     RecordSales,
 )
+from emporium.core.contracts.messages.shop_requests import AwaitFeed
 from emporium.core.replication import wire
 from emporium.core.replication.effects import NOT_LEADER, UNAVAILABLE, Request
 from emporium.roles.order.lookups import WAITING_LIMIT
+from emporium.roles.order.recorder import FEED_PAUSE_MS
 from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.support.fakes.fake_context import heartbeat
 from tests.support.in_memory.catalog_data import START
@@ -66,6 +68,31 @@ def test_any_replica_returns_an_order_that_it_has_at_once_at_every_read_level(le
     backup.ask(ReadOrder(1, level))
     assert backup.said().payload == OrderFound(SALES[0])
     assert not backup.context.calls
+
+
+@pytest.mark.parametrize("polls_first", [True, False])
+def test_a_long_poll_of_the_feed_shortens_the_pause_before_an_order_is_recorded(polls_first):
+    leader = sold() if polls_first else sold(1)
+    leader.ask(AwaitFeed(0, 500), "poll")
+    if polls_first:
+        buy(leader, 1)
+    leader.wait(FEED_PAUSE_MS)
+    leader.commit()
+    assert leader.said().payload == LedgerLength(1)
+
+
+def test_orders_are_recorded_in_larger_batches_once_no_long_poll_waits():
+    leader = sold()
+    leader.ask(AwaitFeed(0, 100), "poll")
+    leader.wait(100)
+    assert leader.said().payload == LedgerLength(0)
+    buy(leader, 1)
+    leader.wait(FEED_PAUSE_MS)
+    leader.commit()
+    assert leader.state.watermark == 0
+    leader.wait(RECORD_PAUSE_MS - FEED_PAUSE_MS)
+    leader.commit()
+    assert leader.state.watermark == 1
 
 
 def test_a_local_read_skips_the_catalog_and_fails_if_the_replica_is_unavailable() -> None:

@@ -14,6 +14,7 @@ from emporium.core.ledger.sales import first_chain, row_for_new_group
 from emporium.core.replication import wire
 from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.messages import SetLevel
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from emporium.roles.order.state_machine import OrderState
 from tests.support.in_memory.restarts import restarted
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, edit, key
@@ -27,7 +28,7 @@ def trade(store):
     held = store.ask(cart(("a", 1), customer='Zoë "\\,"', hold_seconds=60))
     store.ask(cancel(held.order.number))
     store.operate(edit("a", title='A,"title"'))
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
 
 
 def texts(state):
@@ -47,13 +48,13 @@ def spaced_row(store):
 def test_the_order_service_verifies_and_stores_a_ledger_row_without_reencoding_its_text(direct):
     """Its record decodes with a default, as it would after a field was added."""
     store = WiredShop()
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     row, length = spaced_row(store), store.state.ledger.length
     message = LedgerRows(length, (row,), length + 1, 0)
     if direct:
         message = TakeDecided(0, "spaced", RowTaken(store.state.ledger.record(1), row))
     store.orders.receive(message)
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert not store.orders.service.status()["ledger_mismatch"]
     assert texts(restarted(store.order_state))[-1] == row
 
@@ -61,7 +62,7 @@ def test_the_order_service_verifies_and_stores_a_ledger_row_without_reencoding_i
 def test_a_row_whose_text_was_altered_is_a_ledger_mismatch():
     """This holds even if the text decodes to the same record."""
     store = WiredShop()
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     row, length = spaced_row(store).replace(", 100", ",100"), store.state.ledger.length
     store.orders.receive(LedgerRows(length, (row,), length + 1, 0))
     assert store.orders.service.status()["ledger_mismatch"]

@@ -15,6 +15,7 @@ from emporium.core.ledger import order_book
 from emporium.core.ledger.sales import keys_of_rows
 from emporium.core.replication.feature_levels import levels
 from emporium.roles.frontend.events import pages
+from emporium.roles.order.service import RECORD_PAUSE_MS
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.support.sampling import sampled
 
@@ -37,7 +38,7 @@ def test_holds_that_expire_together_each_show_as_expired_in_lists_history_and_th
             store.ask(confirm(number))
     ledger, rows = store.state.ledger, store.state.ledger.length
     store.wait(1_000)
-    store.wait(100)
+    store.wait(RECORD_PAUSE_MS)
     assert ledger.length - rows == (len(expired) if level == 4 else 3)
     assert store.units("a") == (300 + len(expired), 0)
     assert store.state.totals_digest == store.order_state.totals_digest
