@@ -23,6 +23,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Protocol, runtime_checkable
 
+from msgspec import Struct
+
 from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
 from emporium.core.contracts.messages.fault_requests import ChangeFaults, SlowDisk
 from emporium.core.net import frames
@@ -119,8 +121,7 @@ class Identity:
         return Envelope(self.group(), self.own.replica, self.incarnation, message)
 
 
-@dataclass(eq=False, slots=True)
-class StreamCorrelationId:
+class StreamCorrelationId(Struct, eq=False):
     """Identifies a request from another process, and routes the response back."""
 
     stream: Stream

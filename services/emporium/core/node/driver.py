@@ -488,8 +488,6 @@ class Driver:
                 if effects.heartbeat.leading:
                     self._leading.set()
                 transport.broadcast(effects.heartbeat)
-        for activity in effects.activity:
-            self._on_activity(activity)
         if effects.calls:
             with gathered():  # the purchases that a follower forwards share one frame
                 for call in effects.calls:
@@ -501,6 +499,8 @@ class Driver:
                 _respond(effects.replies)
         elif effects.replies:
             _respond(effects.replies)
+        for activity in effects.activity:
+            self._on_activity(activity)
         for report in effects.events:
             self._report(report)
 

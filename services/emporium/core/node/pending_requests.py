@@ -21,7 +21,6 @@ that would not be undone if the handler then raised an exception.
 import heapq
 import math
 from collections.abc import Callable, Generator
-from dataclasses import dataclass
 from functools import partial
 from typing import Any, Protocol
 
@@ -50,12 +49,9 @@ class CorrelationId:
 
 
 # --- what a handler yields ---
-# The classes that every purchase creates are not frozen, because frozen instances take four times
-# as long to create.
 
 
-@dataclass(slots=True, unsafe_hash=True)
-class CommitCommand:
+class CommitCommand(Struct, frozen=True):
     """Append `command` to the log. The handler receives an `Answer` once it is applied or has
     failed. `keys` are the cache keys that the command will invalidate, if already known."""
 
@@ -64,15 +60,13 @@ class CommitCommand:
     exempt: bool = False  # proposed even while `PendingRequests.rejection` is set
 
 
-@dataclass(frozen=True, slots=True)
-class ReadState:
+class ReadState(Struct, frozen=True):
     """Wait until the state may be read at `level`. The handler receives an `Answer`."""
 
     level: str
 
 
-@dataclass(frozen=True, slots=True)
-class CallReplica:
+class CallReplica(Struct, frozen=True):
     """Call a replica of any role. The handler receives the response, or None if none arrives."""
 
     role: str
@@ -80,24 +74,21 @@ class CallReplica:
     payload: object
 
 
-@dataclass(frozen=True, slots=True)
-class WaitForStep:
+class WaitForStep(Struct, frozen=True):
     """Wait for the next step (iteration of the replica's main loop), at most until the monotonic
     time `until` (ms). The handler receives None."""
 
     until: float
 
 
-@dataclass(slots=True, unsafe_hash=True)
-class JoinWaiters:
+class JoinWaiters(Struct, frozen=True):
     """Join `waiters` until the service resumes them with a value, which the handler receives. At
     the deadline, it is removed from the list and receives None."""
 
     waiters: list[CorrelationId]
 
 
-@dataclass(slots=True, unsafe_hash=True)
-class HeldReply:
+class HeldReply(Struct, frozen=True):
     """A handler's reply, which is held until the log index `index` is visible, meaning that no
     cache can still serve older data. `timings` has the ms spent in each downstream service."""
 

@@ -2,11 +2,17 @@
 
 A step receives a batch of events, the monotonic time and the wall clock, and returns `Effects`. The
 driver must apply the effects in the order that the fields of `Effects` document.
+
+The classes that most steps create are structs, which are created several times faster than
+dataclasses.
 """
 
+import dataclasses
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
+
+from msgspec import Struct, field
 
 from emporium.core.replication.heartbeats.vital_signs import Vitals
 from emporium.core.replication.messages import Entry, Envelope, Heartbeat, Snapshot
@@ -38,8 +44,7 @@ class Durable:
     proofs: tuple[RowProof, ...] = ()  # evidence of committed rows: the last `Effects.proofs`
 
 
-@dataclass(slots=True)
-class Persist:
+class Persist(Struct):
     """One transaction on stable storage, which is written in this order.
 
     1. The vote and the bootstrap entry.
@@ -84,17 +89,16 @@ class Persist:
 # --- events: what goes into a step ---
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Received:
     """A message from another replica of the group. `arrived` is its arrival time in ms, which is
     set only if the message was deferred to a later step."""
 
     envelope: Envelope
-    arrived: float = field(default=math.inf, compare=False)
+    arrived: float = dataclasses.field(default=math.inf, compare=False)
 
 
-@dataclass(frozen=True, slots=True)
-class Propose:
+class Propose(Struct, frozen=True):
     """The service proposes `command` (JSON text). An `Answer` with its correlation id follows.
     `keys` are the cache keys that it will invalidate, if the service already knows them."""
 
@@ -103,8 +107,7 @@ class Propose:
     keys: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class Read:
+class Read(Struct, frozen=True):
     """The service wants to read at `level` (local, primary or linearizable). An `Answer` with its
     correlation id follows when it may look at the state."""
 
@@ -112,50 +115,44 @@ class Read:
     level: str
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Persisted:
     """The last `Persist` is on stable storage. `took_ms` is None if no sync was timed."""
 
-    took_ms: float | None = field(default=None, compare=False)
+    took_ms: float | None = dataclasses.field(default=None, compare=False)
 
 
-@dataclass(frozen=True, slots=True)
-class Connected:
+class Connected(Struct, frozen=True):
     """The connection to a peer was re-established. Earlier messages to it may have been lost."""
 
     replica: int
 
 
-@dataclass(frozen=True, slots=True)
-class Lost:
+class Lost(Struct, frozen=True):
     """The connection to a peer ended. Only a probe can show that it is dead (PROTOCOL 2.3)."""
 
     replica: int
 
 
-@dataclass(frozen=True, slots=True)
-class Probed:
+class Probed(Struct, frozen=True):
     """The result of a new connection attempt. `refused` means that the peer's process is dead."""
 
     replica: int
     refused: bool
 
 
-@dataclass(frozen=True, slots=True)
-class FromLeaseHolder:
+class FromLeaseHolder(Struct, frozen=True):
     """A message from a cache or frontend that holds or requests a lease to serve cached items:
     `Renew`, `Invalidated` or `ReturnLease`."""
 
     message: object
 
 
-@dataclass(frozen=True, slots=True)
-class ShutDown:
+class ShutDown(Struct, frozen=True):
     """The process received SIGTERM. A leader transfers to any eligible replica (PROTOCOL 2.4)."""
 
 
-@dataclass(frozen=True, slots=True)
-class Nominated:
+class Nominated(Struct, frozen=True):
     """A frontend that has observed `epoch` proposes `replica` as the next leader. This is a hint:
     the group's mode decides whether to use it."""
 
@@ -163,8 +160,7 @@ class Nominated:
     epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class Request:
+class Request(Struct, frozen=True):
     """A request to the role's service, from an internal connection, another role or an HTTP route.
     `deadline` is on the receiver's clock, in ms."""
 
@@ -173,8 +169,7 @@ class Request:
     deadline: float
 
 
-@dataclass(frozen=True, slots=True)
-class LevelRequest:
+class LevelRequest(Struct, frozen=True):
     """A request to raise the feature level (`RaiseLevel`). `supported` maps the name of each
     connected process to the highest level that it supports. `absent` names the processes outside
     the group that should be connected, but are not."""
@@ -186,16 +181,14 @@ class LevelRequest:
     absent: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class CallReply:
+class CallReply(Struct, frozen=True):
     """The response to a `Call`. `payload` is None after a lost connection or a timeout."""
 
     correlation_id: object
     payload: object
 
 
-@dataclass(frozen=True, slots=True)
-class Pushed:
+class Pushed(Struct, frozen=True):
     """One-way messages from replica `replica` of another group."""
 
     role: str
@@ -203,15 +196,13 @@ class Pushed:
     messages: tuple[Any, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class Seen:
+class Seen(Struct, frozen=True):
     """A heartbeat of a replica of another group."""
 
     heartbeat: Heartbeat
 
 
-@dataclass(frozen=True, slots=True)
-class Reported:
+class Reported(Struct, frozen=True):
     """A replica's or frontend's report on its links and disk, which arrived at `received` (ms)."""
 
     vitals: Vitals
@@ -231,8 +222,7 @@ DONE, READY, NOT_LEADER, UNKNOWN, OVERLOADED, UNAVAILABLE, TOO_LARGE = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class Answer:
+class Answer(Struct, frozen=True):
     """The result of a `Propose` or `Read`.
 
     A proposal gets DONE with the state machine's result in `fact`, or UNKNOWN if it may still be
@@ -252,8 +242,7 @@ class Answer:
 # --- effects: what comes out of a step ---
 
 
-@dataclass(frozen=True, slots=True)
-class Call:
+class Call(Struct, frozen=True):
     """A request of the service to replica `replica` of `role`; answered by a `CallReply`."""
 
     role: str
@@ -263,8 +252,7 @@ class Call:
     deadline: float
 
 
-@dataclass(frozen=True, slots=True)
-class Reply:
+class Reply(Struct, frozen=True):
     """The response to a `Request`. `timings` has the time spent in each downstream tier, in ms."""
 
     correlation_id: object
@@ -290,8 +278,7 @@ class EntriesMissed(Event):
     last: int
 
 
-@dataclass(slots=True)
-class Effects:
+class Effects(Struct):
     """The output of a step. The driver applies the fields in the numbered order."""
 
     # 1. Only `Append` messages, which may be sent before the local write is synced (PROTOCOL 1.3).
@@ -302,11 +289,11 @@ class Effects:
     send: list[tuple[int, object]] = field(default_factory=list)  # 4. to replicas of the group
     probe: list[int] = field(default_factory=list)  # 5. peers to probe with a new connection
     heartbeat: Heartbeat | None = None  # 6. to every peer and every stream
-    activity: list[object] = field(default_factory=list)  # 7. records for the activity log
-    calls: list[Call] = field(default_factory=list)  # 8. to another group
-    # 8. One-way messages to another group, by role and id. They may be lost.
+    calls: list[Call] = field(default_factory=list)  # 7. to another group
+    # 7. One-way messages to another group, by role and id. They may be lost.
     pushes: dict[tuple[str, int], list[object]] = field(default_factory=dict)
-    replies: list[Reply] = field(default_factory=list)  # 9. to requests
+    replies: list[Reply] = field(default_factory=list)  # 8. to requests
+    activity: list[object] = field(default_factory=list)  # 9. records for the activity log
     events: list[Event] = field(default_factory=list)  # 10. for the process log and the metrics
     vitals: Vitals | None = None  # before 3, so that a slow disk does not delay sending them
     # After 4: the index and chain hash of the last applied entry, for the durability marker. They

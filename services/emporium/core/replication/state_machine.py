@@ -1,8 +1,9 @@
 """The interface of the deterministic state machine that a group replicates."""
 
 from collections.abc import Container, Iterator, Sequence
-from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
+
+from msgspec import Struct
 
 from emporium.core.replication.snapshots.rows import Rows
 
@@ -12,8 +13,7 @@ text. A section whose name is already on disk therefore need not be written agai
 rewriting a large table with every snapshot."""
 
 
-@dataclass(slots=True, unsafe_hash=True)  # a frozen dataclass takes four times as long to create
-class Outcome:
+class Outcome(Struct, frozen=True):
     """The outcome of `apply`: the command's result (`fact`), the cache keys to invalidate, and the
     records for the activity log. A rejection is an outcome, never an exception."""
 

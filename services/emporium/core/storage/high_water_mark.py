@@ -17,8 +17,9 @@ import os
 import re
 from collections.abc import Sequence
 from contextlib import closing
-from dataclasses import dataclass
 from pathlib import Path
+
+from msgspec import Struct
 
 from emporium.core.ops.files import sync_file
 from emporium.core.storage.journal_rows import JournalState, checksum
@@ -29,8 +30,7 @@ _COMMIT_OFFSET = 2 * SLOT_BYTES
 _COMMIT = re.compile(rb"committed ([0-9]+) ([0-9a-f]+)\n")
 
 
-@dataclass(frozen=True, slots=True)
-class Slot:
+class Slot(Struct, frozen=True):
     """One record of the durability marker: the journal's incarnation, transaction count and
     vote."""
 

@@ -246,7 +246,7 @@ class MemoryJournal:
             self._now = None
             raise
         self._recent.append(
-            replace(
+            structs.replace(
                 persist,
                 entries=list(persist.entries),
                 rows=list(persist.rows),

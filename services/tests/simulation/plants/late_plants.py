@@ -1,7 +1,6 @@
 """More known bugs: rules about what comes late, what outlives, and what counts."""
 
 import math
-from dataclasses import replace
 from typing import Any
 
 from msgspec import structs
@@ -32,7 +31,7 @@ def _is_rejection(fact: object) -> bool:
 def _refusal_at_once(original: Any) -> Any:
     def decided(self: Any, answer: Any) -> Any:
         reply = original(self, answer)
-        return replace(reply, index=0) if _is_rejection(answer.fact) else reply
+        return structs.replace(reply, index=0) if _is_rejection(answer.fact) else reply
 
     return decided
 

@@ -4,7 +4,6 @@ The lag is measured by the leader instead of an archiver, so that the metric kee
 every archiver is dead.
 """
 
-import dataclasses
 from typing import Final
 
 from msgspec.structs import replace
@@ -111,8 +110,8 @@ class ArchiveFeed:
         self.tick(context)
         if supported := [level_of_archiver(each) for each in self._recent(context.now)]:
             oldest = {_ARCHIVER: min(supported)}
-            return dataclasses.replace(request, supported=request.supported | oldest)
-        return dataclasses.replace(request, absent=(_ARCHIVER,))
+            return replace(request, supported=request.supported | oldest)
+        return replace(request, absent=(_ARCHIVER,))
 
     def status(self) -> dict[str, object]:
         """The archive's metrics. The lag is the age of the oldest row that the archive lacks. While

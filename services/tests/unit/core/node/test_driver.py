@@ -77,9 +77,9 @@ def test_effects_are_applied_in_the_order_of_their_fields() -> None:
         ("send", 2, StaleEpoch(2)),
         ("probe", 2),
         HEARTBEAT,
-        "a line",
         ("call", "catalog", 1, QUERY, True),
         ("push", "order", 2, (QUERY, QUERY)),
+        "a line",
     ]
     assert world.steps[1] == [Persisted()]
 
