@@ -5,6 +5,7 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
@@ -86,21 +87,21 @@ def _tables_of(
     details: bool,
     decimals: int,
 ) -> list[tuple[str, Iterator[str]]]:
-    """Return the relative path and text of each CSV file for one replica. The edition's table of
+    """Return the name and text of each CSV file for one replica. The edition's table of
     items or orders comes first. An order replica also gets order_details.csv, if it has a cart or a
     cancellation, or if `details` is set. Its orders are those of `source`."""
     name = source.name
-    role, _, number = state.name.partition("/")[0].partition("-")
     if isinstance(state.machine, CatalogState):
-        path = f"{role}{number}/{edition.items_table.file}"
-        return [(path, _items(state.machine, edition, like, decimals))]
+        return [(edition.items_table.file, _items(state.machine, edition, like, decimals))]
     with _reading(name, progress):
         history = OrderHistory(source.sales, lambda text: progress(f"{name}: {text}"))
     tables = [edition.orders_table, *([DETAILS] if details or history.has_details else [])]
-    return [
-        (f"{role}{number}/{each.file}", _orders(name, history, each, progress, decimals))
-        for each in tables
-    ]
+    return [(each.file, _orders(name, history, each, progress, decimals)) for each in tables]
+
+
+def _text_of(path: Path) -> Iterator[str]:
+    with path.open(encoding="utf-8", newline="") as file:
+        yield from iter(partial(file.read, 2**20), "")
 
 
 def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) -> Iterator[str]:
@@ -200,6 +201,8 @@ def export(
     failures: dict[str, str] = {}  # by replica
     copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
     catalogs: dict[str, ReplayedState] = {}  # by chain hash, so that equal states are kept once
+    # Equal ledgers give equal files, and copying them is many times as fast as decoding the rows.
+    order_files: dict[tuple[int, str, bool], list[Path]] = {}
 
     def path_of(name: str, file: str) -> Path:
         return target / name.replace("-", "") / file
@@ -207,13 +210,21 @@ def export(
     def write(name: str, state: ReplayedState, source: ReplayedState) -> Iterator[str]:
         # If an earlier export wrote the order details, write them again to keep them current.
         details = edition.name == SHOP or os.path.lexists(path_of(name, DETAILS.file))
-        for place, texts in _tables_of(
-            state, source, edition, progress, like, details=details, decimals=decimals
-        ):
-            write_file(path := target / place, texts)
+        has_orders = not isinstance(state.machine, CatalogState)
+        ledger = source.sales.length, source.sales.chain, details
+        if has_orders and ledger in order_files:
+            tables = [(each.name, _text_of(each)) for each in order_files[ledger]]
+        else:
+            tables = _tables_of(
+                state, source, edition, progress, like, details=details, decimals=decimals
+            )
+        for file, texts in tables:
+            write_file(path := path_of(name, file), texts)
             copy = _Copy(name, (state.epoch, state.index), path, sha256_of(path))
-            copies[path.name].append(copy)
+            copies[file].append(copy)
             yield f"{path}  sha256 {copy.sha256}"
+        if has_orders:
+            order_files[ledger] = [path_of(name, file) for file, _ in tables]
 
     for name in sorted(names):  # the catalog comes first
         progress(f"reading {name}")

@@ -4,6 +4,7 @@ import codecs
 import csv
 import errno
 import shutil
+from unittest.mock import Mock
 
 import pytest
 
@@ -145,6 +146,18 @@ def test_sales_that_no_order_replica_has_recorded_are_exported(folder):
     write_crashed_store(folder)
     code, files = export(folder)
     assert (code, orders_in(files)) == (0, [5, 5, 5])
+
+
+def test_equal_ledgers_are_decoded_once(folder, monkeypatch):
+    """Replica 1 has a shorter ledger, and no catalog replica completes it."""
+    journals.write_store(folder, journals.logs_with(3))
+    for name in "catalog-0", "catalog-1", "catalog-2", "order-1":
+        shutil.rmtree(folder.replica(name))
+    journals.write_journal(folder, "order-1", journals.logs_with(2).order)
+    monkeypatch.setattr(tables, "OrderHistory", decoded := Mock(wraps=tables.OrderHistory))
+    _, files = export(folder)
+    assert (orders_in(files), decoded.call_count) == ([3, 2, 3], 2)
+    assert files["order2/orders.csv"] == files["order0/orders.csv"]
 
 
 def test_a_corrupt_catalog_row_fails_the_export_but_spares_the_recorded_orders(folder, capsys):
