@@ -141,6 +141,12 @@ class Prediction:
             fields = {**item.fields, **counts, "occupied": guests}
             self.after[name] = Item(fields, item.ordered, item.taken, guests)
 
+    def affected(self) -> list[str]:
+        """The items that are changed or recounted, and their users."""
+        changed = [name for name, each in self.after.items() if each is not self.before.get(name)]
+        users = (user for name in changed for user in self.users.get(name, ()))
+        return [*dict.fromkeys([*changed, *users])]
+
     def sets(self, name: str, *fields: str) -> bool:
         """Whether the change of item `name` has any of these fields."""
         return not self.changes.get(name, {}).keys().isdisjoint(fields)

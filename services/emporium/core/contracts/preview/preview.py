@@ -31,7 +31,7 @@ def preview(items: Mapping[str, Item], changes: Iterable[Fields], now_ms: int) -
     effects.sort(key=lambda each: not each.harmful)
     changed = [each for name in result.changes if (each := _changed(result, name)).values]
     units = {}
-    for name in result.after:
+    for name in result.affected():
         old, new = available(items, name) if name in items else None, available(result.after, name)
         if old != new or name in result.changes:
             units[name] = ValueChange(old, new)
@@ -49,6 +49,28 @@ def affecting_users(items: Mapping[str, Item], changes: Iterable[Fields]) -> set
         if "uses" in change:
             names.update(change["uses"] or (), items[name].uses if name in items else ())
     return names & items.keys()
+
+
+def needing_orders(
+    users: Mapping[str, Item], used: Mapping[str, Item], changes: Iterable[Fields]
+) -> list[str]:
+    """The unchanged `users` whose `ordered` a preview needs. It shows whether a ticket type's stock
+    once covered a whole room that now changes its size, which is possible only if the remaining
+    stock covers the room's free seats."""
+    resized = (each["item"] for each in changes if each.keys() & {"capacity", "restock"})
+    rooms = {name: used[name] for name in resized if used[name].is_room}
+    sizes = {name: (room.guests, room["capacity"]) for name, room in rooms.items()}
+
+    def may_cover(ticket: Item, room: str, units: int) -> bool:
+        guests, capacity = sizes[room]
+        return bool(ticket["stock"] + guests // units >= capacity // units) and not ticket.is_sized
+
+    return [
+        name
+        for name, each in users.items()
+        for room, units in (each["uses"] or {}).items()
+        if room in sizes and may_cover(each, room, units)
+    ]
 
 
 def _changed(result: Prediction, name: str) -> PreviewedItem:

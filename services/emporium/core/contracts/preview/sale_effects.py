@@ -83,7 +83,9 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
     closed = {
         x for x in changed & result.before.keys() if result.changes[x].get("on_sale") is False
     }
-    related = {*result.users, *(name for names in result.users.values() for name in names)}
+    related = set(changed)
+    for name in changed:
+        related.update(result.users[name], result.after[name].uses)
     items = {
         name: ItemAttributes(**{x: ITEM_KINDS[x].from_json(result.after[name][x]) for x in RULES})
         for name in sorted(related & result.after.keys())

@@ -126,17 +126,18 @@ def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effec
     """Free seats that cannot be sold because of the ticket types' own limits."""
     old, new = result.before.get(room), result.after[room]
     tickets = {x: result.after[x] for x in result.users[room] if not result.after[x].has_ended(now)}
-    seats = {name: each.count("stock") * each.uses[room] for name, each in tickets.items()}
-    names = [x for x in tickets if seats[x] + tickets[x].uses[room] <= new.count("stock")]
-    if stale := [name for name in names if _is_outgrown(result, name, room)]:
+    units, free = {name: each["uses"][room] for name, each in tickets.items()}, new.count("stock")
+    seats = {name: each.count("stock") * units[name] for name, each in tickets.items()}
+    names = [x for x in tickets if seats[x] + units[x] <= free]
+    if stale := [name for name in names if _is_outgrown(result, name)]:
         names, harmful = stale, True
-    elif names and sum(seats.values()) < new.count("stock") and len(names) == len(tickets):
+    elif names and sum(seats.values()) < free and len(names) == len(tickets):
         # A room's first ticket type may be meant to sell few, so only a new or larger room warns.
         harmful = not new["on_sale"] and (not old or new["capacity"] > old.count("capacity"))
     else:
         return
     limits = listed([f"{mention(name)} ({tickets[name].count('stock'):,} left)" for name in names])
-    text = f"{mention(room)} has {new.count('stock'):,} free, but an own limit restricts {limits}"
+    text = f"{mention(room)} has {free:,} free, but an own limit restricts {limits}"
     yield Effect("limits_room", [*names, room], text, harmful, _UNLIMITED.format(names[0]))
 
 
@@ -151,9 +152,9 @@ def _remaining_stock(result: Prediction, name: str) -> Iterator[Effect]:
         yield Effect("limits_room", [name], text, harmful=True, command=_UNLIMITED.format(name))
 
 
-def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
-    """Whether a ticket type's own limit covered a whole room before the write, but is less than
-    `room` now. Such a limit was only a copy of the room's size."""
+def _is_outgrown(result: Prediction, ticket: str) -> bool:
+    """Whether a ticket type's own limit covered a whole room before the write, but covers none
+    now. Such a limit was only a copy of the room's size."""
     old = result.before.get(ticket)
     if old is None or result.sets(ticket, "stock", "restock", "capacity"):
         return False
@@ -162,13 +163,10 @@ def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
     def covers(item: Item | None, units: int) -> bool:
         return item is not None and item.is_room and total >= item["capacity"] // units
 
-    covered = any(covers(result.before.get(used), units) for used, units in old.uses.items())
-    rooms = result.after[ticket].uses.items()
-    return (
-        covered
-        and room in dict(rooms)
-        and not any(covers(result.after.get(x), n) for x, n in rooms)
-    )
+    before, after = old["uses"] or {}, result.after[ticket]["uses"]
+    return any(
+        covers(result.before.get(used), units) for used, units in before.items()
+    ) and not any(covers(result.after.get(used), units) for used, units in after.items())
 
 
 def _is_goods(item: Item) -> bool:

@@ -18,7 +18,7 @@ from emporium.core.contracts.messages.catalog_requests import (
 )
 from emporium.core.contracts.messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
 from emporium.core.contracts.preview.prediction import Item
-from emporium.core.contracts.preview.preview import affecting_users, preview
+from emporium.core.contracts.preview.preview import affecting_users, needing_orders, preview
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL
 from emporium.core.contracts.rules.limits import LINEARIZABLE
@@ -72,7 +72,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 raise errors.BadRequest("item", f"item {min(repeated)} already exists")
             items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
             users = await _users(reader, affecting_users(items, created + edits))
-            items |= await _read(dependencies, users - items.keys(), level)
+            users = {name: each for name, each in users.items() if name not in items}
+            others = {name for each in users.values() for name in each["uses"] or ()}
+            found = await read_items(dependencies, others - items.keys())
+            users |= await _read(dependencies, {*needing_orders(users, items, edits)}, level)
+            items = {name: Item(each) for name, each in found.items()} | users | items
         for at, change in enumerate(edits):
             before, prefix = {**items[change["item"]].fields}, f"items[{at}]."
             write_requests.check_nulls(before, body["change"][at], prefix)
@@ -134,13 +138,14 @@ async def _read(
     return items
 
 
-async def _users(reader: Reader, used: Iterable[str]) -> set[str]:
-    names, users, after = tuple(sorted(used)), set[str](), ""
+async def _users(reader: Reader, used: Iterable[str]) -> dict[str, Item]:
+    """List the items that use any of these items, without their sales figures."""
+    names, users, after = tuple(sorted(used)), dict[str, Item](), ""
     while names:
         page = (await reader.search(ListUsers(names, LINEARIZABLE, after))).answer
         if page is None or not isinstance(page.value, ItemList):
             raise errors.NotServing("the catalog returned no result")
-        users.update(each.item for each in page.value.items)
+        users |= {each.item: Item(item_fields(each)) for each in page.value.items}
         if not (after := page.next):
             break
     return users

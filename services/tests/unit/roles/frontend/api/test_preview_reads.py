@@ -7,6 +7,8 @@ from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.wired_frontend import WiredFrontend
 
+KEY = {"Idempotency-Key": "an-order-of-regular-tickets"}
+
 
 class Store:
     """Has the room `hall`, whose seats are the items `seat0`, `seat1` and so on."""
@@ -51,6 +53,34 @@ def test_previewing_an_edit_that_affects_one_item_takes_as_many_replica_calls_fo
     change,
 ):
     assert Store(300).calls(change) == Store(1).calls(change)
+
+
+@pytest.mark.parametrize(
+    "body", [{"change": [{"item": "hall", "restock": 1}]}, {"create": tickets("new", 1)}]
+)
+def test_a_preview_lists_the_seats_and_does_not_read_them_again(body):
+    calls = []
+    for store in Store(300), Store(1):
+        store.frontend.take_calls()
+        assert store.preview(**body).status_code == 200
+        calls.append(len(store.frontend.take_calls()))
+    assert calls[0] == calls[1]
+
+
+@pytest.mark.parametrize(("stock", "is_outgrown"), [(10, True), (9, False)])
+def test_a_stock_that_covered_its_room_counts_the_sold_tickets(stock, is_outgrown):
+    """The other ticket type could sell the new seats."""
+    store, ticket = Store(1), {"price": 900, "uses": {"room": 2}}
+    limits = {"regular": stock, "student": 100}
+    new = [{"item": name, "stock": units, **ticket} for name, units in limits.items()]
+    assert (
+        store.post("/v1/items", items=[{"item": "room", "capacity": 21}, *new]).status_code == 201
+    )
+    order = {"json": {"item": "regular", "quantity": 4}, "headers": OPERATOR | KEY}
+    assert store.frontend.client.post("/v1/orders", **order).status_code == 201
+    effects = store.preview(change=[{"item": "room", "capacity": 40}]).json["effects"]
+    warned = [each["items"] for each in effects if each["kind"] == "limits_room"]
+    assert warned == [["regular", "room"]] * is_outgrown
 
 
 def test_previewing_the_removal_of_a_halls_stock_shows_every_seat_as_sold_out():
