@@ -129,6 +129,10 @@ bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page 
 bench-routes: $(READY) ## Compare the designs' purchase routes with /v1/orders (needs wrk)
 	@cd services && ../$(RUN) -m tests.benchmarks.edition_routes $(ARGS)
 
+.PHONY: bench-features
+bench-features: $(READY) ## Time searches, exports and staff commands at two sizes
+	@cd services && ../$(RUN) -m tests.benchmarks.features $(ARGS)
+
 .PHONY: bench-rivals
 bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals sale $(ARGS)

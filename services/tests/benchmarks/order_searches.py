@@ -1,114 +1,140 @@
-"""Times order searches on a small and a large store, and the purchases of a buyer beside them.
+"""The rows of the benchmark `features` for order searches, and for their index."""
 
-Run it in `services/`: `../.venv/bin/python -m tests.benchmarks.order_searches [ORDERS ...]`.
-"""
-
-import random
 import statistics
-import sys
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
+from itertools import batched
 from threading import Event
+from typing import Final
 
-from emporium.client.http_client import Client
-from emporium.contracts.edition import SHOP
-from emporium.core.contracts.messages.events import OrderChange
-from emporium.core.contracts.rules.extended import with_extended
-from emporium.lab.bench.cloud_sale import earlier_orders
+import psutil
+
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
+from tests.benchmarks.features.sale import RARE
+from tests.benchmarks.features.session import Result, Row, Session, expect, once, typical
+from tests.benchmarks.features.store import PATIENCE_S
+from tests.support.waiting import eventually
 
-SIZES = (1_000, 1_000_000)
-COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
-ITEM, LOOKUPS, PAUSE_S, PATIENCE_S = "ticket", 300, 0.02, 3_600
-
-
-def reference_of(number: int) -> str:
-    return f"pi_{number:024d}"
-
-
-def with_reference(change: OrderChange) -> OrderChange:
-    return with_extended(change, reference=reference_of(change.number))
+GUESTS, BATCH = 500, 25  # the staff page asks for 25 seats at a time
+PAUSE_S: Final = 0.02  # between the purchases of a steady buyer
+NOBODY: Final = "no such customer"
 
 
-def timed_ms(work: Callable[[], object]) -> float:
-    began = time.perf_counter()
-    work()
-    return (time.perf_counter() - began) * 1000
+def searcher(session: Session, wanted: int, **filters: object) -> Callable[[], None]:
+    """A search that reads all its pages, which must have `wanted` orders."""
+
+    def search() -> None:
+        with session.store.connect() as connection:
+            expect(connection.count("orders", **filters), wanted)
+
+    return search
 
 
-def resident_mib(pid: int) -> float:
-    """The anonymous memory of a process and its children."""
-    children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    status = Path(f"/proc/{pid}/status").read_text()
-    own = int(status.partition("RssAnon:")[2].split()[0]) / 1024
-    return own + sum(resident_mib(int(child)) for child in children)
+def select(session: Session, condition: str, *values: object) -> tuple[int, float]:
+    """The number of rows that SQLite finds, and its time."""
+    query = partial(session.database.execute, f"SELECT * FROM orders WHERE {condition}", values)  # noqa: S608
+    return len(query().fetchall()), typical(lambda: query().fetchall())
 
 
-def beside_buyer(buyer: Client, name: str, work: Callable[[], object]) -> dict[str, float]:
+def by(column: str, value: str, session: Session) -> Result:
+    """Search for an item, a state or a reference, after the index is built."""
+    found, baseline_s = select(session, f"{column} = ?", value)
+    search = searcher(session, found, **{column: value})
+    search()
+    return Result(typical(search), baseline_s)
+
+
+def guest_list(session: Session) -> Result:
+    """The staff page's requests for the guests of 500 seats."""
+    seats = session.sale.seats[:GUESTS]
+    condition = f"state = 'confirmed' AND item IN ({', '.join('?' * len(seats))})"
+    guests, baseline_s = select(session, condition, *seats)
+
+    def read() -> None:
+        with session.store.connect() as connection:
+            count = partial(connection.count, "orders", state="confirmed", limit=BATCH + 1)
+            batches = batched(seats, BATCH, strict=False)
+            expect(sum(count(item=",".join(each)) for each in batches), guests)
+
+    read()
+    return Result(typical(read), baseline_s)
+
+
+def customer_part(session: Session) -> Result:
+    """A search that no index serves."""
+    _, baseline_s = select(session, "customer LIKE ?", f"%{NOBODY}%")
+    return Result(session.shared("scan", searcher(session, 0, q=NOBODY)), baseline_s)
+
+
+def scan_in_a_sale(session: Session) -> Result:
+    """The same search beside a steady buyer."""
+    search = searcher(session, 0, q=NOBODY)
+    idle_s = session.shared("scan", search)
+    _, alone = _beside_buyer(session, partial(Event().wait, 1))
+    seconds, beside = _beside_buyer(session, search)
+    return Result(seconds, idle_s, f"a buyer alone has {alone}, and beside the search {beside}")
+
+
+def _beside_buyer(session: Session, work: Callable[[], object]) -> tuple[float, str]:
     """The time of `work`, and the latencies of a buyer who orders meanwhile."""
-    done, latencies = Event(), []
+    done, latencies = Event(), list[float]()
 
     def buy() -> None:
-        while not latencies or not done.wait(PAUSE_S):
-            latencies.append(timed_ms(lambda: buyer.buy(ITEM).unwrap()))
+        with session.store.connect() as connection:
+            purchase = partial(connection.send, "/v1/orders", {"item": "probe", "quantity": 1})
+            while not latencies or not done.wait(PAUSE_S):
+                latencies.append(1_000 * once(purchase))
 
     with ThreadPoolExecutor(1) as pool:
         buying = pool.submit(buy)
         try:
-            took_ms = timed_ms(work)
+            seconds = once(work)
         finally:
             done.set()
         buying.result()
-    return {
-        f"{name}, ms": took_ms,
-        f"{name}: buyer's p50, ms": statistics.median(latencies),
-        f"{name}: buyer's max, ms": max(latencies),
-    }
+    return seconds, f"p50 {statistics.median(latencies):.1f} ms and max {max(latencies):.0f} ms"
 
 
-def measure(orders: int) -> dict[str, float]:
-    """The figures of a store with this many orders, each with its own reference."""
-
-    def prepare(folder: StoreFolder) -> None:
-        earlier_orders.write_store(folder, orders, partial(print, file=sys.stderr), with_reference)
-        folder.store_file.unlink()
-
-    def look_up() -> None:
-        number = random.randint(2, orders)
-        found = staff.orders(PATIENCE_S, reference=reference_of(number))
-        assert [order.number for order in found] == [number]
-
-    def search_customers() -> None:
-        assert staff.orders(PATIENCE_S, q="no such customer") == []
-
-    with LocalCluster.fresh(COUNTS, edition=SHOP, faults=False, prepare=prepare) as store:
-        connect = partial(Client, store.frontends(), token=store.folder.token(), direct=True)
-        [pid] = [each.pid for each in store.members() if each.name == "order-0"]
-        with connect() as staff, connect() as buyer:
-            staff.create_items([{"item": ITEM, "price": 100, "stock": 10**6}])
-            figures = beside_buyer(buyer, "no search", partial(Event().wait, 5))
-            figures |= beside_buyer(buyer, "part of a customer in a sale", search_customers)
-            before_mib = resident_mib(pid)
-            figures |= beside_buyer(buyer, "first reference in a sale", look_up)
-            figures["memory of the index, MiB"] = resident_mib(pid) - before_mib
-            later = [timed_ms(look_up) for _ in range(LOOKUPS)]
-            figures["later references: p50, ms"] = statistics.median(later)
-            store.kill("order-0")
-            store.start("order-0")
-            buyer.buy(ITEM, deadline_s=60).unwrap()
-            Event().wait(2)  # reads have all of the replica's time a second after the last order
-            figures["first reference, ms"] = timed_ms(look_up)
-            figures["part of a customer, ms"] = timed_ms(search_customers)
-    return figures
+def first_search(session: Session) -> Result:
+    """The search that builds the index. No other search may have run at this leader."""
+    database, (wanted, _) = session.database, select(session, "item = ?", RARE)
+    columns = "item", "state", "reference"
+    create = "".join(f"CREATE INDEX by_{each} ON orders ({each});" for each in columns)
+    baseline_s = once(partial(database.executescript, create))
+    database.executescript("".join(f"DROP INDEX by_{each};" for each in columns))
+    before = _order_memory(session)
+    seconds = once(searcher(session, wanted, item=RARE))
+    grown = (_order_memory(session) - before) / 2**20
+    return Result(seconds, baseline_s, f"the order replicas' memory changed by {grown:+.1f} MiB")
 
 
-if __name__ == "__main__":
-    sizes = [int(each) for each in sys.argv[1:]] or SIZES
-    columns = [measure(size) for size in sizes]
-    print(f"{'orders':<48}", *(f"{size:>12,}" for size in sizes))
-    for figure in columns[0]:
-        print(f"{figure:<48}", *(f"{column[figure]:>12,.1f}" for column in columns))
+def after_failover(session: Session) -> Result:
+    """The first search at a new order leader. The old leader stays down."""
+    session.store.run("kill", "order-leader")
+    eventually(lambda: session.store.responds("/v1/orders?limit=1"), "a new leader", PATIENCE_S)
+    return first_search(session)
+
+
+def _order_memory(session: Session) -> int:
+    """The bytes of anonymous memory of the order replicas' processes."""
+    members = LocalCluster.running(StoreFolder(session.store.data)).members()
+    roots = [psutil.Process(each.pid) for each in members if each.role == "order" and each.pid]
+    used = [each.memory_info() for root in roots for each in (root, *root.children(recursive=True))]
+    return sum(each.rss - each.shared for each in used)
+
+
+_SCAN: Final = "SQLite without an index"
+_BUILD: Final = "SQLite builds three indexes"
+ROWS: Final = (
+    Row("first-search", _BUILD, None, first_search),
+    Row("guest-list", _SCAN, 10, guest_list),
+    Row("rare-item", _SCAN, 1, partial(by, "item", RARE)),
+    Row("cancelled", _SCAN, 10, partial(by, "state", "cancelled")),
+    Row("held", _SCAN, 10, partial(by, "state", "held")),
+    Row("reference", _SCAN, None, partial(by, "reference", f"pi_{1:024}")),
+    Row("customer-part", _SCAN, None, customer_part),
+)
+IN_A_SALE: Final = Row("scan-in-a-sale", "customer-part", None, scan_in_a_sale)
+FAILOVER: Final = Row("search-after-failover", _BUILD, None, after_failover)

@@ -1,0 +1,1 @@
+"""Times the features beyond orders and lookups at two sizes, each against a baseline."""
