@@ -317,6 +317,8 @@ class Call:
                 raise requests.exceptions.InvalidURL(error) from error
             sent = str(response.request.headers.get("Authorization", ""))
             authorization, redirect = "" if elsewhere else sent, response
+        if response.headers.get("Content-Type", "").startswith("text/csv"):
+            return HttpAnswer(response.status_code, {}, response.headers, response.content)
         try:
             content = response.json()
         except ValueError, RecursionError:

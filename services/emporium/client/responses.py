@@ -55,11 +55,12 @@ DOCUMENTS: Final[Mapping[str, Shape]] = {
 
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
-    """An HTTP response. `content` is its JSON body, or {} if it has none."""
+    """An HTTP response. `content` is its JSON body, or {} if it has none. `csv` is a CSV body."""
 
     status: int
     content: Any
     headers: Mapping[str, str]
+    csv: bytes = b""
 
     @property
     def cached(self) -> bool:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from emporium.admin.items.in_flight import in_flight
 from emporium.admin.items.order_chains import OrderChains
-from emporium.admin.items.order_search import Progress, scan
+from emporium.admin.items.order_search import Progress, csv_rows, scan
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, Line, Refused, StoreError, Unknown
@@ -104,21 +104,24 @@ class ItemCancellation:
         Earlier refunds come first and this run's refunds last, both sorted by cancellation time."""
         found, own = [], {each.order for each in self.removed}
         chains = OrderChains(self._store, self._orders)
-        reductions = list(self._reductions(chains))
-        self._read_times([order.number for order, _ in reductions])
-        for order, amount in reductions:
+        self._list_times()
+        for order, amount in self._reductions(chains):
             if CONFIRMED in (times := self._times(order.number)):
                 payment = _payment(chains.up_to(order), self._times)
                 details = times[CANCELLED], order.replaced_by, order.number not in own
                 found.append(Refund(order.number, *payment, amount, *details))
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
-    def _read_times(self, numbers: Sequence[int]) -> None:
-        for done, _ in enumerate(in_flight(self._times, numbers), 1):
-            self._progress(f"Listing the refunds: {done:,} of {len(numbers):,} orders")
+    def _list_times(self) -> None:
+        """Read the `_times` of the items' cancelled orders in bulk."""
+        if any(each.state == CANCELLED for each in self._orders):
+            for row in csv_rows(self._store, {"item": ",".join(self._items), "state": CANCELLED}):
+                times = {CONFIRMED: row["confirmed_at"], CANCELLED: row["cancelled_at"]}
+                self._histories[int(row["order"])] = {x: at for x, at in times.items() if at}
+                self._progress(f"Reading the times of {len(self._histories):,} orders")
 
     def _times(self, number: int) -> dict[str, str]:
-        """The time at which a cancelled order entered each of its states."""
+        """The times at which an order that has ended was confirmed and cancelled, by state."""
         if number not in self._histories:
             response = self._store.get(path_to("/v1/orders/{}/history", number))
             require_field(response, "history", f"order {number}")
@@ -128,7 +131,9 @@ class ItemCancellation:
     def _reductions(self, chains: OrderChains) -> Iterator[tuple[Order, int]]:
         """Yield the orders that were cancelled, or replaced by an order that spends less on the
         items. Each comes with the amount by which its total fell."""
-        for order in (each for each in self._orders if each.state == CANCELLED):
+        cancelled = [each for each in self._orders if each.state == CANCELLED]
+        for done, order in enumerate(cancelled):
+            self._progress(f"Listing the refunds: {done:,} of {len(cancelled):,} orders")
             lost, amount = self._removal(order).amount, order.total
             if order.replaced_by:
                 successor = chains.order(order.replaced_by)

@@ -1,6 +1,10 @@
 """Reads filtered lists of orders for the commands, with progress."""
 
+import csv
+import io
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from http import HTTPStatus
 from itertools import islice
 from typing import Any
 
@@ -11,6 +15,7 @@ from emporium.client.http_client import Client
 
 Progress = Callable[[str], None]
 PAGE = 256
+_CSV = "/v1/orders.csv"
 
 
 def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
@@ -39,6 +44,17 @@ def scan(
         given[cursor] = reached
         left = reached - 1 if newest_first else page["watermark"] - reached
         progress(f"Searching the orders: {left:,} left")
+
+
+def csv_rows(store: Client, query: Mapping[str, object]) -> Iterator[dict[str, str]]:
+    """Yield rows of `/v1/orders.csv`, which unlike the lists has the orders' times. No request is
+    retried, so the rows end early if a page fails."""
+    path, columns = path_to(_CSV, **query, limit=PAGE), None
+    while (page := store.attempt("GET", path)[0]) and page.status == HTTPStatus.OK:
+        yield from (rows := csv.DictReader(io.StringIO(page.csv.decode()), columns))
+        if not (link := re.search(r"\?[^>]*", page.headers.get("Link", ""))):
+            return
+        path, columns = _CSV + link[0], rows.fieldnames
 
 
 def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:

@@ -43,7 +43,7 @@ class Shop(Client):
         response = self.wired.client.open(url, method=method, headers=headers, json=body)
         if is_write and self.after:
             self.after.pop()()
-        return HttpAnswer(response.status_code, response.json, response.headers)
+        return HttpAnswer(response.status_code, response.json, response.headers, response.data)
 
     def live(self):
         """The state and the lines of each order that has seats."""
@@ -160,13 +160,13 @@ def test_two_runs_at_once_change_each_order_once(shop, run, writes):
     assert len(shop.orders()) == 7
 
 
-def test_writes_and_histories_are_requested_concurrently(shop, run, monkeypatch):
-    """Each of these requests waits for a second one. The report keeps its order."""
+def test_writes_are_concurrent(shop, run, monkeypatch):
+    """Each write waits for a second one. The report keeps its order."""
     sell(shop)
     pair, lock, fetch = threading.Barrier(2, timeout=20), threading.Lock(), shop._fetch
 
     async def paired(call, method, url, *rest):
-        if url.endswith("/history") or (method == "POST" and "/orders" in url):
+        if method == "POST" and "/orders" in url:
             pair.wait()
         with lock:
             return await fetch(call, method, url, *rest)
@@ -242,7 +242,30 @@ def test_the_payers_cost_no_requests(shop, run, monkeypatch):
     paths, get = [], shop.get
     monkeypatch.setattr(shop, "get", lambda path, *rest: paths.append(path) or get(path, *rest))
     assert len(run("cancel-item show --dry-run --json")["refunds"]) == 3
-    assert sum(each.startswith("/v1/orders") for each in paths) == 1 + 3  # a history per refund
+    assert sum(each.startswith("/v1/orders") for each in paths) == 1
+
+
+@pytest.mark.parametrize("pages", [4, 1, 0])
+def test_the_times_come_from_the_list_until_a_page_fails(shop, run, monkeypatch, pages):
+    """Each page has one order. Only the orders of the missing pages cost a history request."""
+    sell(shop)
+    for number in 3, 1, 4, 2:
+        shop.cancel(number)
+        shop.wired.wait(10)
+    times = [shop.get(f"/v1/orders/{n}/history")["history"][-1]["at"] for n in (1, 2)]
+    paths, fetch = [], shop._fetch
+
+    async def failing(call, method, url, *rest):
+        paths.append(url)
+        if ".csv" in url and sum(".csv" in each for each in paths) > pages:
+            return HttpAnswer(503, {}, {})
+        return await fetch(call, method, url, *rest)
+
+    monkeypatch.setattr("emporium.admin.items.order_search.PAGE", 1)
+    monkeypatch.setattr(shop, "_fetch", failing)
+    listed = run("cancel-item show --dry-run --json")["refunds"]
+    assert [(each["order"], each["cancelled_at"]) for each in listed] == [*enumerate(times, 1)]
+    assert sum(each.endswith("/history") for each in paths) == 4 - pages
 
 
 def test_an_exchange_for_a_cheaper_named_item_is_a_refund(shop, run):
