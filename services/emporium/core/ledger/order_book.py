@@ -149,7 +149,17 @@ class OrderBook:
         """The orders with numbers above `after`, and whether more follow."""
         found = self._placed_by(customer, after) if customer else self.placements(after, limit + 1)
         page, more = first_page(takewhile(lambda row: row.number <= self._last, found), limit)
+        self.prefetch_states(page)
         return tuple(map(self.current, page)), more
+
+    def prefetch_states(self, placements: Iterable[LedgerRecord]) -> None:
+        """Find out with one query which of these orders have never changed their state. Otherwise
+        `latest` makes a query for each order."""
+        self._ledger.rows.prefetch(
+            event_keys.of_transition(change.number, slot=slot)
+            for change in map(order_change_of, placements)
+            for slot in LATER_SLOTS[change.state]
+        )
 
     def placements(self, after: int, count: int) -> Iterator[LedgerRecord]:
         """Yield the records that placed the `count` orders after order number `after`."""

@@ -14,7 +14,11 @@ from typing import Final
 
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord, Order
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED
-from emporium.core.contracts.messages.order_selection import SelectedOrders, SelectOrders
+from emporium.core.contracts.messages.order_selection import (
+    OrderFilter,
+    SelectedOrders,
+    SelectOrders,
+)
 from emporium.core.ledger import event_keys
 from emporium.core.ledger.order_book import PAGE_BYTES, OrderBook
 from emporium.core.ledger.order_index import OrderIndex, is_indexed
@@ -100,7 +104,9 @@ class OrderScan:
         """Like `_indexed`, but reads the next rows."""
         read = self._customer_rows if self._query.wanted.customer else self._rows
         texts, last_row = read(ledger, book.row_of(self._next))
-        placements = filter(places_order, records_of(texts))
+        placements = [*filter(places_order, records_of(texts))]
+        if self._query.wanted == OrderFilter():  # a filter could reject most of these orders
+            book.prefetch_states(placements)
         if self._query.newest_first:
             return placements, ledger.orders_at(last_row - 1)
         return placements, ledger.orders_at(last_row) + 1
