@@ -92,11 +92,11 @@ def reconcile() -> None:
             problem = f"not settled: {error}"
         paid_orders.update([purchase.order.number] if purchase and purchase.kept else [])
         problems += [f"{session.id}: {problem}"] if problem else []
-    suspects = [n for n in orders if orders[n].state == "confirmed" and paid_orders[n] != 1]
+    priced = [n for n in orders if orders[n].state == "confirmed" and orders[n].total]
     problems += [
         f"order {order.number}: {paid_orders[order.number]} payments for {money(order.total)}"
-        for order in map(store.order, suspects)
-        if order.state == "confirmed" and order.total
+        for order in (store.order(n) for n in priced if paid_orders[n] != 1)
+        if order.state == "confirmed"
     ]
     if problems:
         raise click.ClickException("\n".join(["check these payments and orders", *problems]))
@@ -109,10 +109,11 @@ def release_holds() -> None:
     holds = store.orders(LIST_SECONDS, state="held")
     found = {each.order.number: each for each in purchases.with_sessions(holds)}
     for hold in holds:
+        is_cart = hold.customer.startswith(billing.PAGE_PREFIX)
         if purchase := found.get(hold.number):
             purchases.abandon(purchase)
-        elif hold.customer.startswith(billing.PAGE_PREFIX):
+        elif is_cart:
             Cart(hold.customer, store.orders(customer=hold.customer)).release()
-        if (state := store.order(hold.number).state) == "held":
+        if (state := store.order(hold.number).state if purchase or is_cart else "held") == "held":
             state += ", because " + ("its payment is pending" if purchase else "it has no session")
         click.echo(f"order {hold.number}: {state}")

@@ -260,6 +260,17 @@ def test_release_holds_reads_no_sold_order(store, shop):
     assert states(store) == ["confirmed", "cancelled"]
 
 
+@pytest.mark.parametrize("command", ["reconcile", "release-holds"])
+def test_an_order_without_a_payment_page_is_read_once(store, shop, command):
+    """Staff may have issued thousands of free tickets, or held as many seats."""
+    store.create_item("guest", price=0, stock=9, on_sale=True)
+    store.place_order({"guest": 1}).unwrap()
+    store.place_order({"seat": 1}, "press", 60).unwrap()
+    with mock.patch("emporium.Client.order") as read_again:
+        assert shop.staff(command) == 0
+    assert not read_again.mock_calls
+
+
 def test_a_cancellation_costs_the_consumer_no_scan(store, shop):
     """SQLite takes fewer steps than there are guests."""
     store.cancel(store.place_order({"seat": 1}).number)
