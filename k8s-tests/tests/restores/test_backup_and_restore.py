@@ -13,6 +13,10 @@ from emporium_e2e.workload import CHART, INSTALL_S, READY_S, STORE, Shop
 from emporium_tools.errors import ProgramError
 
 HELPERS = "emporium/made-by"
+SMALL = (
+    "--set=frontend.replicas=1,cache.mode=frontend,catalog.replicas=1,order.replicas=1,"
+    "acknowledge.fewerThanThreeReplicas=true"
+)
 
 
 def buy(shop: Shop, count: int) -> None:
@@ -71,6 +75,7 @@ def test_a_backup_replaces_newer_orders(empty: Shop, bucket: Bucket, tmp_path: P
         assert not empty.pod_uids(HELPERS)
         output = empty.operate("restore", str(backup), "--yes")
         report(output)
+        assert "2 of 3 sales" in output
         assert "emporium up" not in output
         assert not empty.pod_uids(HELPERS)
         assert empty.orders() == saved
@@ -79,11 +84,34 @@ def test_a_backup_replaces_newer_orders(empty: Shop, bucket: Bucket, tmp_path: P
 
 
 @pytest.mark.usefixtures("full")
+def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> None:
+    """The sole catalog is replaced already. `status` names the cause, and no order is lost."""
+    older, before = tmp_path / "older.backup", tmp_path / "before.backup"
+    empty.install(SMALL)
+    with empty.evidence_of_failure():
+        empty.operate("backup", str(older))
+        empty.operate("buy", "4:1")
+        saved = empty.orders()
+        interrupt_restore(empty, older, tmp_path)
+        for words, expected in (
+            (["status"], "restore.md#abandoning-a-restore"),
+            (["restore", str(older)], "1 of 1 sales"),
+        ):
+            with pytest.raises(ProgramError) as failed:
+                empty.operate(*words)
+            report(failed.value.output)
+            assert expected in failed.value.output
+        report(empty.operate("backup", str(before)))
+        report(empty.operate("restore", str(before), "--yes"))
+        assert empty.orders() == saved
+        empty.operate("buy", "4:1")
+
+
+@pytest.mark.usefixtures("full")
 def test_a_store_that_cannot_start_is_saved_and_restored(empty: Shop, tmp_path: Path) -> None:
     """Its replicas crash, because their mode was changed. That takes a restore."""
     backup = tmp_path / "shop.backup"
-    small = "frontend.replicas=1,cache.mode=frontend,catalog.replicas=1,order.replicas=1"
-    empty.install(f"--set={small},acknowledge.fewerThanThreeReplicas=true")
+    empty.install(SMALL)
     with empty.evidence_of_failure():
         empty.operate("buy", "4:1")
         saved = empty.orders()

@@ -34,6 +34,14 @@ with (root / "calls").open("a") as calls:
 match words[2:]:
     case ["get", "statefulset", name, "-o", "json"]:
         print((root / (name + ".json")).read_text())
+    case ["scale" | "annotate" as verb, "statefulset", name, *_, change]:
+        found = json.loads((root / (name + ".json")).read_text())
+        key, _, value = change.removesuffix("-").partition("=")
+        if verb == "scale":
+            found["spec"]["replicas"] = int(value)
+        else:
+            found["metadata"].setdefault("annotations", {{}})[key] = value
+        (root / (name + ".json")).write_text(json.dumps(found))
     case ["get", "cronjob", name, "-o", "json"]:
         print((root / "cronjob.json").read_text())
     case ["exec", pod, *_] if "-frontend-" in pod:

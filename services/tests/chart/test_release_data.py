@@ -9,6 +9,7 @@ import pytest
 
 from emporium.admin.archive.outdated import expect_current_restore
 from emporium.admin.backup.object_store import open_target
+from emporium.admin.backup.pods import Pods, replacing_since
 from emporium.core.storage.data_folder import FolderLock
 from emporium.core.storage.restore import placed_backup
 from emporium.local.errors import LocalError
@@ -18,6 +19,7 @@ from tests.support.in_memory.archived_shop import Shop
 from tests.support.store_journals import logs_with, write_store
 
 WHERE = ("-n", "shop", "--store", "bookstore-emporium")
+RELEASE = Pods("shop", "bookstore-emporium")
 
 
 @pytest.fixture(autouse=True)
@@ -164,13 +166,30 @@ def test_the_release_keeps_its_replica_counts(cluster, older, run):
     assert restored_volumes(cluster) == 6
 
 
-def test_a_failed_restore_can_be_repeated(cluster, older, run):
-    """Some volumes are replaced already."""
-    lock = FolderLock(cluster / "volumes" / "bookstore-emporium-order-1")
+@pytest.fixture(params=["catalog-1", "order-1"])
+def unfinished(cluster, older, run, request):
+    """A restore of `older` has replaced the volumes before this replica's."""
+    lock = FolderLock(cluster / "volumes" / f"bookstore-emporium-{request.param}")
     lock.acquire(0.0)
     assert "again" in run("restore", older, "--yes", *WHERE, code=1)
     lock.release()
-    run("restore", older, "--yes", *WHERE)
+
+
+@pytest.mark.usefixtures("unfinished")
+def test_a_repeated_restore_counts_the_loss_and_finishes(cluster, older, run):
+    """It reads the journals that the first attempt has quarantined."""
+    output = run("restore", older, "--yes", *WHERE)
+    assert "2 of 3 sales" in output and "no journal" not in output
+    assert restored_volumes(cluster) == 6
+    assert not any(map(replacing_since, map(RELEASE.statefulset, ("catalog", "order"))))
+
+
+@pytest.mark.usefixtures("unfinished")
+def test_an_unfinished_restore_is_abandoned_through_a_backup(cluster, tmp_path, run):
+    """The backup has the sales from before the restore."""
+    assert "3 sales" in run("backup", tmp_path / "before.backup", *WHERE)
+    output = run("restore", tmp_path / "before.backup", "--yes", *WHERE)
+    assert "will be discarded" not in output and "(3 sales)" in output
     assert restored_volumes(cluster) == 6
 
 

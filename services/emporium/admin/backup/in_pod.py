@@ -4,6 +4,7 @@ release than the sender, so only `place` imports from the pod's package.
 
     copy     write the journals as a tar to standard output, even while the replica runs
     backup   the same, without the quarantined journals that the live journal has caught up with
+    earlier  like `copy`, but the journal that a pending restore has quarantined is the live journal
     place    install a backup from standard input as a stopped replica's bootstrap state
     read     write the backup with a given name to standard output
     ends     print the length and last hash of each backup's ledger, as JSON
@@ -26,7 +27,7 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
 
-from emporium.admin.inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
+from emporium.admin.inspect.quarantine import SET_ASIDE, SUPERSEDED, Outline, outline, quarantined
 
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
@@ -63,6 +64,14 @@ def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
                 _add(tar, old.directory, f"{old.directory.name}/")
             else:
                 _add_note(tar, f"{old.directory.name}/{POISONED}", "empty or unreadable in its pod")
+
+
+def _copy_earlier(folder: Path, out: BinaryIO) -> None:
+    """Like `copy`, but from before `place`, unless the replica has started since."""
+    names = filter(None, (SET_ASIDE.fullmatch(path.name) for path in folder.glob("set-aside-*")))
+    last = max(names, key=lambda name: int(name[1]), default=None)
+    is_pending = (folder / "restore").exists() and not (folder / JOURNAL).exists()
+    copy(folder / last[0] if last and is_pending else folder, out)
 
 
 def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
@@ -206,6 +215,8 @@ def main(arguments: list[str]) -> int:
         match arguments:
             case ["copy" | "backup" as command]:
                 copy(folder, sys.stdout.buffer, overtaken=command == "copy")
+            case ["earlier"]:
+                _copy_earlier(folder, sys.stdout.buffer)
             case ["place"]:
                 _place(folder)
             case ["read", name]:
@@ -223,8 +234,7 @@ def main(arguments: list[str]) -> int:
                 signal.pthread_sigmask(signal.SIG_BLOCK, ENDS)
                 signal.sigwait(ENDS)
             case _:
-                usage = "copy | backup | place | read NAME | ends | list | delete NAME | wait"
-                print(f"usage: {usage}", file=sys.stderr)
+                print(f"unknown command {arguments}", file=sys.stderr)
                 return 2
     except (OSError, sqlite3.Error) as error:
         print(f"{type(error).__name__}: {error}", file=sys.stderr)

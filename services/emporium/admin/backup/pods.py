@@ -5,7 +5,9 @@
 
 No replica may run while volumes are written: the StatefulSets are scaled to zero, each volume is
 mounted by an idle pod (with the StatefulSet's own image and permissions), and the StatefulSets are
-scaled back when every volume is done. After an interruption the command can be run again.
+scaled back when every volume is done. After an interruption the command can be run again. Until
+then, an annotation on the StatefulSets tells `status` why they are stopped, and `pull` copies the
+journals from before the interruption.
 """
 
 import contextlib
@@ -58,6 +60,7 @@ GONE_S: Final = 180.0
 POLL_S: Final = 0.5
 _DROPPED: Final = ("livenessProbe", "readinessProbe", "startupProbe", "lifecycle", "ports")
 _MADE_BY: Final = "emporium/made-by"
+_REPLACING: Final = "emporium/replacing-data-since"
 
 
 class Source(Protocol):
@@ -122,7 +125,8 @@ class Pods:
         with tempfile.TemporaryFile() as copied:
             if statefulset["spec"].get("replicas") == 0 and self.claim(pod):
                 self.wait_until_gone([pod])
-                self._copy_with(reader, copied)
+                command = "earlier" if replacing_since(statefulset) else "copy"
+                self._copy_with(reader, command, copied)
             else:
                 try:
                     self._run_in(pod, "copy", out=copied)
@@ -130,16 +134,16 @@ class Pods:
                     if not ((node := self._crashes_on(pod)) and self.claim(pod)):
                         raise
                     reader["spec"]["nodeName"] = node  # only that node can mount the volume
-                    self._copy_with(reader, copied)
+                    self._copy_with(reader, "copy", copied)
             copied.seek(0)
             self.progress(f"{pod}: unpacking the journal")
             unpack(pod, copied, folder)
 
-    def _copy_with(self, reader: dict[str, Any], copied: IO[bytes]) -> None:
+    def _copy_with(self, reader: dict[str, Any], command: str, copied: IO[bytes]) -> None:
         copied.seek(0)
         copied.truncate()
         with self._waiting(reader) as name:
-            self._run_in(name, "copy", out=copied)
+            self._run_in(name, command, out=copied)
 
     def _crashes_on(self, pod: str) -> str:
         """The node of a pod whose replica or init container keeps failing; otherwise empty."""
@@ -157,6 +161,12 @@ class Pods:
     def scale(self, role: str, replicas: int) -> None:
         """Set the number of pods of a group. Raises LocalError."""
         self.run("scale", "statefulset", f"{self.store}-{role}", f"--replicas={replicas}")
+
+    def mark_replacing(self, role: str, since: str) -> None:
+        """Record since when a group's data is being replaced; an empty time removes the record.
+        Raises LocalError."""
+        change = f"{_REPLACING}={since}" if since else f"{_REPLACING}-"
+        self.run("annotate", "statefulset", f"{self.store}-{role}", "--overwrite", change)
 
     def wait_until_gone(self, names: list[str]) -> None:
         """Wait until pods have ended. Raises LocalError after `GONE_S`."""
@@ -415,6 +425,11 @@ def archive_of(statefulset: dict[str, Any]) -> str:
     return _setting(statefulset, "ARCHIVE", "")
 
 
+def replacing_since(statefulset: dict[str, Any]) -> str:
+    """When a `place` began that has not finished, or an empty string."""
+    return str(statefulset["metadata"].get("annotations", {}).get(_REPLACING, ""))
+
+
 # --- the commands ---
 
 
@@ -517,6 +532,7 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
         yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
     for role in parts:
+        pods.mark_replacing(role, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()))
         pods.scale(role, 0)
         yield f"{role}: stopped"
     for role, states in parts.items():
@@ -526,6 +542,8 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
             state.writelines(line.encode() for line in lines[role])
             for number in range(len(states)):
                 yield pods.place(sets[role], number, state)
+    for role in parts:
+        pods.mark_replacing(role, "")
     for role, states in parts.items():
         pods.scale(role, len(states))
         _use_up(folder, role, len(states))

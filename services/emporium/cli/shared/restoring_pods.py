@@ -17,7 +17,10 @@ from emporium.core.ops.terminal import plural
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 
-_REPEAT: Final = "the store may be stopped, but no data was deleted; run the command again"
+_REPEAT: Final = (
+    "the store may be stopped, but no data was deleted; run the command again, or see"
+    " docs/operating/restore.md#abandoning-a-restore"
+)
 
 
 def replace_data(

@@ -1,12 +1,13 @@
 """`status`: show the state of each process, and whether the store can sell."""
 
 import argparse
+import contextlib
 import json
 import sys
 import time
 from dataclasses import asdict
 
-from emporium.cli.selection import advice
+from emporium.cli.selection import advice, release
 from emporium.cli.selection.connection import frontends_of, remote_urls
 from emporium.cli.selection.options import ONE_URL, add_routes, is_remote
 from emporium.cli.shared.console import Console
@@ -76,4 +77,16 @@ def _read_remote(arguments: argparse.Namespace) -> _Status:
             )
             time.sleep(REFRESH_S)
         else:
-            return advice.without_tunnels(urls[0]), reports, status_health.assess(reports)
+            health = _with_causes(status_health.assess(reports), arguments)
+            return advice.without_tunnels(urls[0]), reports, health
+
+
+def _with_causes(
+    health: status_health.StoreHealth, arguments: argparse.Namespace
+) -> status_health.StoreHealth:
+    if health.failed and arguments.namespace:
+        from emporium.cli.status import stopped_groups  # noqa: PLC0415 (slow to import)
+
+        with contextlib.suppress(LocalError):  # the frontend's diagnosis is still worth showing
+            return stopped_groups.with_causes(health, release.find(arguments))
+    return health

@@ -1,0 +1,40 @@
+"""`status --namespace`: the causes of an outage that only the StatefulSets show."""
+
+import shlex
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any, Final
+
+from emporium.admin.backup.pods import Pods, group_size, replacing_since
+from emporium.cli.status.health import StoreHealth
+from emporium.core.contracts.health.kinds import CRITICAL
+from emporium.core.contracts.health.store_health import HealthProblem
+from emporium.core.contracts.roles import GROUPS
+
+_UNFINISHED: Final = (
+    "Do not scale the StatefulSets. Unless that `emporium restore` or `pods place` still runs,"
+    " repeat it, or see docs/operating/restore.md#abandoning-a-restore."
+)
+
+
+def with_causes(health: StoreHealth, release: Pods) -> StoreHealth:
+    """Add a stopped group or an unfinished restore to the problems. A stopped group explains the
+    other problems, so their remedies, which assume a fault, are dropped. Raises LocalError."""
+    sets, problems = {role: release.statefulset(role) for role in GROUPS}, health.problems
+    if not all(each["spec"]["replicas"] for each in sets.values()):
+        problems = tuple(replace(each, remedy="") for each in problems)
+    return replace(health, problems=(*_causes(release, sets), *problems))
+
+
+def _causes(release: Pods, sets: dict[str, dict[str, Any]]) -> Iterator[HealthProblem]:
+    if since := max(map(replacing_since, sets.values())):
+        text = f"the restore of {since} is unfinished"
+        yield HealthProblem("unfinished_restore", (*sets,), None, text, CRITICAL, _UNFINISHED)
+        return
+    for role, each in sets.items():
+        if not each["spec"]["replicas"]:
+            name, replicas = each["metadata"]["name"], group_size(each, role)
+            start = release.command("scale", "statefulset", name, f"--replicas={replicas}")
+            text = f"the StatefulSet {name} is scaled to 0"
+            remedy = f"Unless a recovery is under way, run `{shlex.join(start)}`."
+            yield HealthProblem("group_stopped", (role,), None, text, CRITICAL, remedy)
