@@ -71,8 +71,9 @@ def review(
 
     shown = judge()
     asks = is_harmful(shown) and not arguments.yes
-    if is_new and not asks:
-        shown.changes = []  # the command prints the item afterwards
+    # The command prints the item afterwards. With a key, it may only repeat an applied change.
+    if (is_new or vars(arguments).get("key")) and not asks:
+        shown.changes = []
     show(shown, arguments, console, decimals, asks=asks)
     if asks:
         confirm(shown, judge)

@@ -2,17 +2,19 @@
 
 import argparse
 import json
+import sys
 from typing import Any
 
+from emporium.cli.selection.advice import complete
 from emporium.cli.selection.options import add_routes
-from emporium.cli.selection.store_client import operator_of
+from emporium.cli.selection.store_client import idempotency_key, operator_of, status_hint
 from emporium.cli.shared import item_changes, shop_output
 from emporium.cli.shared.amounts import amount, decimals_of, minor_units
 from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, item_id
 from emporium.client.catalog import item_from, request_item, with_removals
-from emporium.client.http_client import RejectedError
+from emporium.client.http_client import NoAnswerError, RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK
 from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.prices import format_price
@@ -34,6 +36,11 @@ def register(commands: Commands) -> None:
         type=whole_number(-MOST_PIECES, MOST_PIECES),
         metavar="N",
         help="number of units to add; a negative number removes units",
+    )
+    restock.add_argument(
+        "--key",
+        type=idempotency_key,
+        help="idempotency key, which makes it safe to repeat the command (default: a new key)",
     )
     add_json(restock)
     restock.set_defaults(run=restock_item)
@@ -143,9 +150,19 @@ def restock_item(arguments: argparse.Namespace, console: Console) -> int:
     """Add or remove units, and print the new stock."""
     name, units = arguments.item, arguments.pieces
     with operator_of(arguments) as store:
-        item_changes.review(arguments, console, store, [{"item": name, "restock": units}])
         try:
-            item = store.change(name, restock=units)
+            item_changes.review(arguments, console, store, [{"item": name, "restock": units}])
+        except NoAnswerError as error:
+            raise LocalError(str(error), "nothing was changed; run the command again") from None
+        try:
+            item = store.change(name, restock=units, request_id=arguments.key)
+        except KeyboardInterrupt:
+            Console(sys.stderr).line(complete("The stock may have changed; see `emporium items`."))
+            raise
+        except NoAnswerError as error:
+            retry = f"repeat the command with --key {error.request_id}, which cannot restock twice"
+            hints = status_hint(error.status, arguments), error.request_id and retry
+            raise LocalError(str(error), "; ".join(filter(None, hints))) from None
         except RejectedError as error:
             if error.reason == OUT_OF_STOCK and store.lookup(name).capacity is None:
                 command = f"emporium edit-item {name} --capacity N"
