@@ -100,7 +100,4 @@ WARNING: networkPolicy.enabled is false. Any pod in the cluster can reach the in
 {{- if not (or $v.archive.url $v.backup.enabled) }}
 NOTE: without archive.url or backup.enabled, losing the volumes loses every order.
 {{- end }}
-{{- if and (eq $v.spread "soft") (gt $largest 1) }}
-NOTE: with fewer than {{ $largest }} nodes, replicas of a group share a node and can fail together.
-{{- end }}
 {{- end }}

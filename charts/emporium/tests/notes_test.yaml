@@ -5,12 +5,12 @@ release:
   name: bookstore
   namespace: shop
 tests:
-  - it: by default there is nothing to warn of, but nodes can't be counted from here
+  - it: by default there is nothing to warn of
     asserts:
       - notMatchRegexRaw:
           pattern: WARNING
-      - matchRegexRaw:
-          pattern: 'NOTE: .*\b3\b'
+      - notMatchRegexRaw:
+          pattern: \bnodes?\b
       - matchRegexRaw:
           pattern: port-forward service/bookstore-emporium-frontend 8000:8000
       - notMatchRegexRaw: &adopts

@@ -18,7 +18,7 @@ from emporium.core.ops.terminal import show_everything
 from emporium.core.ops.version import VERSION
 from emporium.core.replication.feature_levels import unsupported
 from emporium.core.replication.wire import Unsupported
-from emporium.local.errors import LocalError
+from emporium.local.errors import LocalError, NoStoreError
 
 DESCRIPTION = "Run, operate and test Emporium, a replicated inventory and order service.\n"
 EPILOG = """\
@@ -58,6 +58,9 @@ def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
         console = Console()
         cleanup.callback(console.progress, "")
         return int(arguments.run(arguments, console))
+    except NoStoreError as error:
+        _print_error(LocalError(str(error), error.hint + advice.other_stores(arguments)))
+        return error.exit_code
     except LocalError as error:
         _print_error(error)
         return error.exit_code

@@ -14,6 +14,10 @@ class LocalError(Exception):
         self.hint = hint
 
 
+class NoStoreError(LocalError):
+    """A data directory has no store, or its store does not run."""
+
+
 class CommandLineError(LocalError):
     """The command line is wrong, or lacks a confirmation."""
 

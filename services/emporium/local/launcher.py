@@ -25,7 +25,7 @@ from emporium.core.ops.paths import exists
 from emporium.core.ops.telemetry import logs
 from emporium.core.replication.feature_levels import levels, unsupported
 from emporium.local import lost_data, ports, processes
-from emporium.local.errors import LocalError
+from emporium.local.errors import LocalError, NoStoreError
 from emporium.local.event_file import add_event
 from emporium.local.folder import (
     FORMAT,
@@ -558,7 +558,7 @@ class Launcher:
 
 
 def _no_store(folder: StoreFolder) -> LocalError:
-    return LocalError(f"no store is running in {folder.root}", folder.start_hint())
+    return NoStoreError(f"no store is running in {folder.root}", folder.start_hint())
 
 
 def _alive_names(content: dict[str, Any] | None) -> list[str]:

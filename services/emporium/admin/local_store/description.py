@@ -5,7 +5,7 @@ from typing import Any
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.migrations import store_files
 from emporium.local import modes
-from emporium.local.errors import LocalError
+from emporium.local.errors import LocalError, NoStoreError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.local.layout import Plan
 
@@ -71,5 +71,5 @@ def store_in(folder: StoreFolder) -> dict[str, Any]:
     """The store.json of the store in `folder`. Raises LocalError when there is no store."""
     store = read_store(folder)
     if store is None:
-        raise LocalError(f"there is no store in {folder.root}", folder.start_hint())
+        raise NoStoreError(f"there is no store in {folder.root}", folder.start_hint())
     return store

@@ -44,6 +44,13 @@ def without_tunnels(text: str) -> str:
     return text
 
 
+def other_stores(arguments: argparse.Namespace) -> str:
+    """A further line for the hint about a missing local store, unless the user has chosen it."""
+    if "namespace" not in arguments or arguments.data:
+        return ""
+    return "\n  for a store on Kubernetes, pass --namespace NAMESPACE"
+
+
 def complete(text: str) -> str:
     """Add the current store options to each command that `text` recommends."""
     return _COMMAND.sub(_completed, text)

@@ -29,6 +29,7 @@ from emporium.local.folder import StoreFolder
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.waiting import eventually
 
+GROUPS = ("CATALOG", "ORDER")
 VARIABLE = "EMPORIUM_STORE_DIR"
 KUBECTL = """\
 #!/bin/sh
@@ -183,6 +184,45 @@ def test_a_missing_or_ambiguous_store_is_an_error(cluster, run):
     assert "--context=live get" in run("status -n shop --store sale --context live", 1).err
     (cluster.root / "statefulsets").write_text("")
     assert "staging" in run("status -n shop", 1).err
+
+
+@pytest.mark.acceptance
+def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
+    """It advises scaling only without such a restore, and never the repair of a fault."""
+
+    def problems(replicas, annotations):
+        pod = {"containers": [{"env": [{"name": f"EMPORIUM_{x}", "value": "a"} for x in GROUPS]}]}
+        statefulset = {
+            "metadata": {"name": "sale-order", "annotations": annotations},
+            "spec": {"replicas": replicas, "template": {"spec": pod}},
+        }
+        (cluster.root / "statefulset").write_text(json.dumps(statefulset))
+        found = json.loads(run("status -n shop --json", 1).out)[0]["store_health"]["problems"]
+        return {each["kind"]: each["remedy"] for each in found if each["remedy"]}
+
+    cluster.store.launcher.kill("order-0")
+    try:
+        eventually(lambda: main(["status", "-n", "shop"]) == 1, "an outage")
+        assert "group_stopped" not in problems(1, {})
+        stopped = problems(0, {})
+        assert [*stopped] == ["group_stopped"]
+        assert "scale statefulset sale-order --replicas=1" in stopped["group_stopped"]
+        assert [*problems(0, {"emporium/replacing-data-since": "noon"})] == ["unfinished_restore"]
+    finally:
+        cluster.store.launcher.start("order-0")
+        wait_until_healthy(cluster.store)
+
+
+@pytest.mark.parametrize(
+    ("line", "is_suggested"),
+    [
+        *((line, True) for line in ("status", "buy mug", "backup file", "logs", "token list")),
+        *((line, False) for line in ("status --data here", "export out")),
+    ],
+)
+def test_a_missing_local_store_suggests_a_namespace(run, line, is_suggested):
+    """Unless the user has named a directory, or the command has no such option."""
+    assert ("--namespace" in run(line, 1).err) == is_suggested
 
 
 def test_voters_change_only_in_the_named_group(store, run):

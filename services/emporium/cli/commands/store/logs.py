@@ -13,7 +13,7 @@ from emporium.cli.shared.options import Commands, chosen_names, folder_of
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ops.config.arguments import whole_number
-from emporium.local.errors import LocalError
+from emporium.local.errors import LocalError, NoStoreError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher, last_lines
 
@@ -107,7 +107,7 @@ def _log_files(store: StoreFolder, words: list[str]) -> list[Path]:
     present = sorted(folder.glob("*.log")) if folder.is_dir() else []
     if not words:
         if not present:
-            raise LocalError(
+            raise NoStoreError(
                 f"there are no logs in {folder}", "pass the store's directory with --data DIR"
             )
         return present
