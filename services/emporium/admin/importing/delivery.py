@@ -3,7 +3,7 @@
 Each item is written under an idempotency key that derives from its id and the delivery's name, and
 the ledger keeps that key forever. A repeated run therefore adds only the missing items, on any
 machine. Items are not batched, because correcting one row would change the whole batch, and the
-store could no longer recognize it as a retry.
+store could no longer recognize it as a retry. They are sent concurrently instead.
 """
 
 import hashlib
@@ -20,10 +20,11 @@ from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
 from emporium.admin.importing.retyped_names import adopt_stored_ids
 from emporium.admin.importing.store_items import StoreItems, has_capacity, judged
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
+from emporium.admin.items.in_flight import in_flight
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.catalog import stock_of
-from emporium.client.http_client import Client, RejectedError
+from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.contracts.rules.limits import QUANTITY_LIMIT
 from emporium.editions.item_files.drafts import ItemFile
@@ -93,14 +94,19 @@ class Delivery:
         own, first = map(self._position, self._markers)
         self._reject_copy(own, first)
         self._is_resumed, pending = own < inf, []
-        for done, write in enumerate(writes, 1):
-            if self._position(_key(self.name, write.item)) == inf:
-                pending.append(write)
-            else:
-                self._add(write)  # only a retry, whose response tells whether the quantity is equal
+        for done, is_pending in enumerate(in_flight(self._is_pending, writes), 1):
+            if is_pending:
+                pending.append(writes[done - 1])
             self.on_compared(done, len(writes))
         self._reject_repetition(pending)
         return pending
+
+    def _is_pending(self, write: ItemWrite) -> bool:
+        if self._position(_key(self.name, write.item)) == inf:
+            return True
+        if self._send(write):  # only a retry, whose response tells whether the quantity is equal
+            self.repeated.append(write.item)
+        return False
 
     def _position(self, key: str) -> float:
         """The ledger position of the write with this idempotency key, or infinity."""
@@ -117,9 +123,10 @@ class Delivery:
             ]
             marks = (self._client.change_items(nothing, key) for key in self._markers)
             self._reject_copy(*(each[0].commit_index for each in marks))
-        for write in plan.writes:
-            self._add(write)
-            progress(len(self.written), len(plan.writes))
+        for done, _ in enumerate(in_flight(self._add, plan.writes), 1):
+            progress(done, len(plan.writes))
+        positions = {each.item: at for at, each in enumerate(plan.writes)}
+        self.written.sort(key=lambda each: positions[each.item])
         self._reject_repetition(self.written)
 
     def _reject_copy(self, own: float, first: float) -> None:
@@ -143,7 +150,7 @@ class Delivery:
             lines = [f"delivery {self.name!r} has already added some of these items"]
             for kind, items in (("the same", self.repeated), ("another", self._conflicts)):
                 if items:
-                    lines.append(f"with {kind} quantity: {', '.join(items)}")
+                    lines.append(f"with {kind} quantity: {', '.join(sorted(items))}")
             if self.written:
                 advice = "the other items were added; check the stock of those above"
             else:
@@ -154,25 +161,22 @@ class Delivery:
                 )
             raise LocalError("\n  ".join(lines), advice)
 
-    def _add(self, write: ItemWrite) -> None:
-        """Restock one item, unless an earlier run has done so, and record the outcome."""
+    def _send(self, write: ItemWrite) -> ReadItem | None:
+        """Restock one item under its key. None if the key was used for another quantity."""
         try:
             [result] = self._client.change_items([write.request()], _key(self.name, write.item))
         except RejectedError as error:
             if error.status != HTTPStatus.UNPROCESSABLE_ENTITY:
                 raise
             self._conflicts.append(write.item)
-            return
-        # The write is new if its commit index lies between the index at planning time and the
-        # current index. A repeated write returns its original index, which normally is at most the
-        # index at planning time. A restore starts a new log, so the original index may then exceed
-        # the current index instead.
-        index, planned = result.commit_index, write.before.commit_index if write.before else 0
-        if planned < index <= self._client.lookup(write.item).commit_index:
+            return None
+        return result
+
+    def _add(self, write: ItemWrite) -> None:
+        """Restock an item whose key was unused at planning time, and record the outcome."""
+        if result := self._send(write):
             before = replace(result, stock=stock_of(result) - self._units[write.item])
             self.written.append(ItemWrite(write.item, {"stock": stock_of(result)}, before))
-        else:
-            self.repeated.append(write.item)
 
 
 def _key(*parts: object) -> str:

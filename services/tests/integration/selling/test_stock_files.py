@@ -2,11 +2,12 @@
 
 import io
 import json
+import threading
 from itertools import count
 
 import pytest
 
-from emporium import Client
+from emporium import Client, NoAnswerError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
@@ -212,19 +213,35 @@ def test_a_delivery_without_ids_is_not_advised_to_create_items(shop):
 
 @pytest.mark.parametrize("name", ["", "--delivery 9"])
 def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch, name):
-    """The response to its first write is lost."""
+    """The response to one write is lost, and the other write is never sent."""
     text, change = "sku,qty\nmug~,1\ntea~,12", Client.change_items
 
     def interrupted(client, items, key):
-        result = change(client, items, key)
+        is_sent = not items[0]["item"].startswith("tea")
+        result = change(client, items, key) if is_sent else None
         if items[0]["restock"]:
-            raise KeyboardInterrupt
+            raise NoAnswerError("lost")
         return result
 
     with monkeypatch.context() as patch:
         patch.setattr(Client, "change_items", interrupted)
-        shop.load(text, f"--add-stock {name}", code=130)
+        shop.load(text, f"--add-stock {name}", code=1)
     assert '"updated": 1' in shop.load(text, f"--add-stock {name} --json")
+    assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
+
+
+def test_a_delivery_sends_its_items_concurrently(shop, monkeypatch):
+    """Each write waits for the other, and the report keeps the order of the rows."""
+    both, change = threading.Barrier(2), Client.change_items
+
+    def together(client, items, key):
+        if items[0]["restock"]:
+            both.wait(30)
+        return change(client, items, key)
+
+    monkeypatch.setattr(Client, "change_items", together)
+    report = shop.load("sku,qty\ntea~,12\nmug~,1", "--add-stock --json")
+    assert report.index('"update", "item": "tea~"') < report.index('"update", "item": "mug~"')
     assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
 
 
