@@ -5,7 +5,7 @@ by the same rules.
 
 | module | job |
 |---|---|
-| `reader` | detects the format, validates the items |
+| `detection`, `reader` | detect the format; validate the items |
 | `draft`, `drafts`, `options` | the records that the modules share |
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |

@@ -1,13 +1,12 @@
-"""Detects the format of an item file and validates its items.
+"""Reads an item file and validates its items.
 
 Unless `skip_invalid` is set, an invalid row fails the whole file, and the error lists the invalid
 rows.
 """
 
-import csv
 import shlex
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -24,30 +23,19 @@ from emporium.core.contracts.rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST
 from emporium.core.contracts.rules.price_decimals import price_rule
 from emporium.core.contracts.rules.still_selling import WINDOW, still_selling
 from emporium.core.contracts.rules.text import RULE, in_a_line, is_text
-from emporium.core.ledger.item_export import RECORD_COLUMN
 from emporium.core.ops.text_files import FileError
-from emporium.editions.item_files import invalid_rows
-from emporium.editions.item_files.columns.columns import SALE_RULES, fields_in
+from emporium.editions.item_files import detection, invalid_rows
+from emporium.editions.item_files.columns.columns import SALE_RULES
 from emporium.editions.item_files.columns.rooms import Rooms
 from emporium.editions.item_files.columns.rule_columns import (
     NO_VALUE,
     is_room_name,
 )
-from emporium.editions.item_files.columns.unused import unused_columns, unused_sheets
+from emporium.editions.item_files.columns.unused import unused_sheets
 from emporium.editions.item_files.draft import Draft, FileCell
 from emporium.editions.item_files.drafts import CellError, ItemFile, ItemSource
 from emporium.editions.item_files.formats import (
-    init_lines,
-    plain_table,
-    shopify,
-    woocommerce,
     workbook,
-)
-from emporium.editions.item_files.formats.sheet import (
-    MAX_CELL_CHARACTERS,
-    SEPARATORS,
-    Sheet,
-    rows_of,
 )
 from emporium.editions.item_files.options import MAX_ITEMS, ReadOptions
 from emporium.editions.item_files.values import amounts, currency, prices, sale_rules, times
@@ -60,12 +48,10 @@ from emporium.editions.item_files.values.quantities import (
 )
 from emporium.editions.item_files.values.typography import comparable
 
-MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = (
     "missing stock is read as 0; see --column stock=NAME, or --stock N if no row has a stock"
 )
 _MAX_SHEETS: Final = 10  # the most sheets to search for a header; each needs a subprocess
-_EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 
 def read(path: str | Path, options: ReadOptions) -> ItemFile:
@@ -84,14 +70,14 @@ def read(path: str | Path, options: ReadOptions) -> ItemFile:
 
 def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
     """Parse an item file's text. `name` is the file name in errors. Raises FileError."""
-    return _read(workbook.Table(text, "", {}), name, options)
+    return _read(workbook.Table(text.removeprefix("\ufeff").split("\n"), "", {}), name, options)
 
 
 def _read(table: workbook.Table, name: str, options: ReadOptions) -> ItemFile:
     others = [] if options.sheet else [*filter(table.others.get, table.others)]
     doubts = [*filter(None, [table.problem]), *unused_sheets(table.sheet, others)]
     try:
-        report = _parse(table.text, name, options, doubts)
+        report = _parse(table.lines, name, options, doubts)
     except FileError as error:
         lines = (str(error), in_a_line(table.warning), *doubts)
         raise FileError("\n".join(filter(None, lines))) from None
@@ -102,14 +88,12 @@ def _read(table: workbook.Table, name: str, options: ReadOptions) -> ItemFile:
     return report
 
 
-def _parse(text: str, name: str, options: ReadOptions, doubts: list[str]) -> ItemFile:
+def _parse(lines: Iterable[str], name: str, options: ReadOptions, doubts: list[str]) -> ItemFile:
     """`doubts` receives the lines of the error about unused columns."""
-    csv.field_size_limit(max(csv.field_size_limit(), MAX_CELL_CHARACTERS))
     report = ItemFile(name, chosen=tuple(options.columns))
-    lines = text.removeprefix("\ufeff").split("\n")
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
-        drafts = list(islice(_drafts(lines, options, report, doubts), limit + 1))
+        drafts = list(islice(detection.drafts(lines, options, report, doubts), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
         if is_room_name(report.columns.get("uses", "")):
             _check_room_ids(drafts, items, options, report)
@@ -149,64 +133,6 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
         total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
     lines = [*invalid_rows.messages(report.name, report.invalid), total]
     return "\n".join(map(in_a_line, lines))
-
-
-def _drafts(
-    lines: list[str], options: ReadOptions, report: ItemFile, doubts: list[str]
-) -> Iterator[Draft]:
-    """Detect the file's format, and return its unvalidated items.
-
-    The format follows from the first header row or bookstore-style `init,...` line. If the file has
-    neither, the row most like a header is used, so that the error names the missing column.
-    """
-    filled = (index for index, line in enumerate(lines) if line.strip().strip(_EMPTY_ROW))
-    starts = list(islice(filled, MAX_TITLE_ROWS + 1))
-    best = (0, 0, "")
-    for start in starts:
-        if init_lines.START.match(lines[start]):
-            if options.columns or options.ignored_columns:
-                option = "--column" if options.columns else "--ignore-column"
-                raise CellError(
-                    FileCell("", start + 1, ""), f"{option} does not apply to init lines"
-                )
-            return init_lines.drafts(lines, start, report)
-        for separator in SEPARATORS:
-            try:
-                fields = fields_in(next(rows_of(lines, start, separator)).cells, options.columns)
-            except CellError:  # a title row, or the wrong separator
-                continue
-            if "price" in fields and fields & {"id", "title"}:
-                return _table(_sheet(lines, start, separator, options, report), doubts)
-            if len(fields) > best[0]:
-                best = (len(fields), start, separator)
-    if best[0]:
-        return _table(_sheet(lines, best[1], best[2], options, report), doubts)
-    if not starts:
-        return iter(())
-    raise CellError(
-        FileCell("", starts[0] + 1, ""),
-        f"expected a header such as name,price,stock or a line {init_lines.FORM}, got"
-        f" {lines[starts[0]][:80]!r}; --column FIELD=NAME maps other column names",
-    )
-
-
-def _sheet(
-    lines: list[str], start: int, separator: str, options: ReadOptions, report: ItemFile
-) -> Sheet:
-    for number, line in enumerate(lines[:start], 1):
-        if line.strip(_EMPTY_ROW):
-            report.skipped["above the header"].append(number)
-    return Sheet(rows_of(lines, start, separator), separator, options, report)
-
-
-def _table(sheet: Sheet, doubts: list[str]) -> Iterator[Draft]:
-    kind = next((shop for shop in (shopify, woocommerce) if shop.recognizes(sheet)), plain_table)
-    is_export = kind is not plain_table or {"held", RECORD_COLUMN} & sheet.keys.keys()
-    if is_export and sheet.options.stock_use == "add":
-        cause = "an export lists the whole stock; --add-stock needs a table of delivered quantities"
-        raise FileError(f"{sheet.report.name}: {cause}")
-    yield from kind.drafts(sheet)
-    doubts += unused_columns(sheet)
 
 
 def _validated(

@@ -145,8 +145,8 @@ def test_ambiguous_text_among_numbers_stops_the_file(path):
 
 def shown(path):
     """The cells, and the warning."""
-    text, warning, *_ = read_table(path, ReadOptions())
-    return text.replace('"', "").split(), warning
+    lines, warning, *_ = read_table(path, ReadOptions())
+    return "\n".join(lines).replace('"', "").split(), warning
 
 
 def test_xlsx_cells_are_read_as_shown(path):

@@ -206,7 +206,7 @@ def positions(
 def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, ...]]) -> list[int]:
     """The columns that could hold the selling price. More than one means that it is ambiguous."""
     roles = {at: price_role(name) for at, name in enumerate(names) if name}
-    named = [at for at in roles if key_of(names[at]) in _PRICE_KEYS]
+    named = dict.fromkeys(at for at in roles if key_of(names[at]) in _PRICE_KEYS)
 
     def filled(*wanted: str) -> list[int]:
         return [at for at in roles if roles[at] in wanted and any(map(readings, values(at)))]
@@ -244,7 +244,7 @@ def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, .
         and not _matches([names[at]], SYNONYMS["stock"])
         and holds_amounts(values(at))
     ]
-    return sorted({*doubtful, *others}) or named[:1]
+    return sorted({*doubtful, *others}) or [*named][:1]
 
 
 def _is_measure(name: str, texts: tuple[str, ...]) -> bool:

@@ -10,7 +10,7 @@ from typing import Final
 
 from emporium.editions.item_files.columns.column_names import is_reduction, price_role, words_of
 from emporium.editions.item_files.columns.columns import LOCAL_STOCK, fields_in, key_of
-from emporium.editions.item_files.columns.rule_columns import NO_VALUE, is_stock_list
+from emporium.editions.item_files.columns.rule_columns import NO_VALUE
 from emporium.editions.item_files.columns.stock_columns import COUNTED, LINE_TOTAL
 from emporium.editions.item_files.formats.sheet import Sheet
 from emporium.editions.item_files.values.amounts import readings
@@ -117,7 +117,7 @@ def _belongs_to_stock_list(sheet: Sheet, name: str) -> bool:
     """Counts and deliveries list what the goods are worth, and where they are kept."""
     if sheet.options.stock_use and LINE_TOTAL.fullmatch(words_of(name)):
         return True
-    return bool(_PLACE.fullmatch(key_of(name))) and is_stock_list(sheet.header, sheet.options)
+    return bool(_PLACE.fullmatch(key_of(name))) and sheet.is_stock_list
 
 
 def _repeats(sheet: Sheet, index: int, field: str) -> bool:

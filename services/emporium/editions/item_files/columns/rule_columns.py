@@ -6,7 +6,8 @@ goods have too, such as "Registration end date", are rules only for tickets.
 """
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
 from emporium.core.contracts.rules.still_selling import WINDOW
@@ -64,6 +65,7 @@ def rule_header(
     """Return the header, with blanks for the columns that only share a rule's name.
     `values(index)` returns a column's cells."""
     chosen = [name.casefold().split() for name in options.columns.values()]
+    table = _Table(header, values, options)
     has_discounts = any(map(is_reduction, header))
     has_references = "reference" in map(price_role, header)
     names = list(header)
@@ -80,14 +82,12 @@ def rule_header(
             may_be_discount = is_reduced and "sale" in key_of(name)
             is_other = may_be_discount and (name != rule or options.apply_discounts)
             if texts and not (is_other or rule_labelled(name)):
-                is_other = not _is_about_tickets(values(at), header, values, options)
+                is_other = not table.is_about_tickets(values(at))
         elif is_room_name(name):
-            is_other = not _names_rooms(values(at), header, values, options)
-        elif key_of(name) == "uses" and _is_prose(
-            name, texts, header, _ids(header, values, options)
-        ):
+            is_other = not table.names_rooms(values(at))
+        elif key_of(name) == "uses" and table.is_prose(name, texts):
             is_other = options.stock_use == "add" or not all(
-                _are_lists(texts, Rooms(options.stored_items()).usable)
+                _are_lists(texts, table.stored_rooms.usable)
             )
         else:
             is_other = False
@@ -97,117 +97,127 @@ def rule_header(
     return names
 
 
-def _columns_of(field: str, header: Sequence[str], options: ReadOptions) -> list[int]:
-    return [at for at, name in enumerate(header) if field in fields_in([name], options.columns)]
+class _Table:
+    """Judges single columns against the whole table. Each fact about the table is computed at most
+    once, however many columns need it."""
 
+    def __init__(
+        self, header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
+    ) -> None:
+        self._header, self._values, self._options = header, values, options
+        self._keys = {*map(key_of, header)}
 
-def _id_columns(header: Sequence[str], options: ReadOptions) -> list[int]:
-    return _columns_of("id", header, options) or _columns_of("title", header, options)
+    def is_about_tickets(self, cells: Sequence[str]) -> bool:
+        """Whether only tickets have a value among a column's `cells`."""
+        rows = zip(cells, self._ticket_rows, strict=True)
+        return all(is_ticket or text.lower() in NO_VALUE for text, is_ticket in rows)
 
+    def names_rooms(self, cells: Sequence[str]) -> bool:
+        """Whether a "Room" column has the rooms of tickets, unlike "Living room" beside a sofa."""
+        texts = [text for text in cells if text.lower() not in NO_VALUE]
+        if not texts or self._is_stock_list:
+            return False
+        if self._keys & (OWN_LIMIT_KEYS - {"quota"}) or any(_are_lists(texts, self._usable_rooms)):
+            return True
+        # A hall may have a price and a stock, but so may a fitted kitchen.
+        return all(_are_lists(texts, self._ids)) and self.is_about_tickets(cells)
 
-def ticket_rows(
-    header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
-) -> list[bool]:
-    """For each row, whether it is evidently a ticket: it is called one, has seats instead of a
-    stock, uses a room, or is a ticket in the store."""
-    if any(_TICKET.search(words_of(name)) for name in header):
-        return [True] * len(values(0))
-    sizes = [at for at, name in enumerate(header) if key_of(name) in {"capacity", *OWN_LIMIT_KEYS}]
-    stocks = [at for at in _columns_of("stock", header, options) if at not in sizes]
-    ids, uses = _id_columns(header, options), _columns_of("uses", header, options)
-    names = [*ids, *_columns_of("title", header, options), *_columns_of("topic", header, options)]
-    stored = options.stored_items()
-    rooms = {*_room_rows(header, values, options), *Rooms(stored).shared}
-    known = {
-        x.item for x in stored if x.attributes and (x.attributes.uses or x.attributes.capacity)
-    }
-    cells = {at: values(at) for at in {*sizes, *stocks, *uses, *names}}
+    def is_prose(self, name: str, texts: list[str]) -> bool:
+        """Whether a "Uses" column describes products, as in "Cleans floors": no cell names the
+        file's items. An import also compares such a column with the store's items."""
+        ids, has_rooms = self._folded_names, "capacity" in self._keys
 
-    def is_ticket(row: int) -> bool:
-        def texts(columns: list[int]) -> list[str]:
-            return [cells[at][row] for at in columns if cells[at][row].lower() not in NO_VALUE]
+        def names_items(text: str) -> bool:
+            words = {*re.findall(r"[\w.-]+", text.casefold())}
+            has_ids = words & ids and (has_rooms or not "".join(words - ids).strip("x0123456789"))
+            is_plain = name == "uses" and (text.islower() or " " not in text)
+            return bool(text.casefold() in ids or has_ids or is_plain or _WITH_UNITS.search(text))
 
-        return bool(
-            _TICKET.search(words_of(" ".join(texts(names))))
-            or (texts(sizes) and not texts(stocks))
-            or rooms.intersection(_listed(" ".join(texts(uses))))
-            or known.intersection(texts(ids))
-        )
+        is_numeric = all(re.fullmatch(r"(\d+:\d+ ?)+", text) for text in texts)
+        return not (is_numeric or any(map(names_items, texts)))
 
-    return [*map(is_ticket, range(len(values(0))))]
+    @cached_property
+    def stored_rooms(self) -> Rooms:
+        return Rooms(self._options.stored_items())
 
+    @cached_property
+    def _is_stock_list(self) -> bool:
+        return is_stock_list(self._header, self._options)
 
-def _is_about_tickets(
-    cells: Sequence[str],
-    header: Sequence[str],
-    values: Callable[[int], Sequence[str]],
-    options: ReadOptions,
-) -> bool:
-    """Whether only tickets have a value among a column's `cells`."""
-    rows = zip(cells, ticket_rows(header, values, options), strict=True)
-    return all(is_ticket or text.lower() in NO_VALUE for text, is_ticket in rows)
+    @cached_property
+    def _usable_rooms(self) -> set[str]:
+        return self._room_rows | self.stored_rooms.usable
 
+    @cached_property
+    def _ids(self) -> set[str]:
+        return self._words_in(self._columns_of("id"))
 
-def _ids(
-    header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
-) -> set[str]:
-    naming = _id_columns(header, options)
-    return {text.casefold() for at in naming for text in values(at) if not text.isdigit()}
+    @cached_property
+    def _folded_names(self) -> set[str]:
+        return {text.casefold() for text in self._words_in(self._naming_columns)}
 
+    @cached_property
+    def _naming_columns(self) -> list[int]:
+        return self._columns_of("id") or self._columns_of("title")
 
-def _names_rooms(
-    cells: Sequence[str],
-    header: Sequence[str],
-    values: Callable[[int], Sequence[str]],
-    options: ReadOptions,
-) -> bool:
-    """Whether a "Room" column has the rooms of tickets, unlike "Living room" beside a sofa."""
-    texts = [text for text in cells if text.lower() not in NO_VALUE]
-    if not texts or is_stock_list(header, options):
-        return False
-    if any(key_of(name) in OWN_LIMIT_KEYS - {"quota"} for name in header):
-        return True
-    rooms = {*_room_rows(header, values, options), *Rooms(options.stored_items()).usable}
-    if any(_are_lists(texts, rooms)):
-        return True
-    # A hall may have a price and a stock, but so may a fitted kitchen.
-    ids = (x for at in _columns_of("id", header, options) for x in values(at) if not x.isdigit())
-    return all(_are_lists(texts, ids)) and _is_about_tickets(cells, header, values, options)
+    def _words_in(self, columns: list[int]) -> set[str]:
+        return {text for at in columns for text in self._values(at) if not text.isdigit()}
+
+    def _columns_of(self, field: str) -> list[int]:
+        chosen = self._options.columns
+        return [at for at, name in enumerate(self._header) if field in fields_in([name], chosen)]
+
+    @cached_property
+    def _room_rows(self) -> set[str]:
+        """The ids of the rows that have a capacity, or no price. `Rooms` needs validated items."""
+        header, values, found = self._header, self._values, set()
+        prices = [values(at) for at, name in enumerate(header) if price_role(name)]
+        sizes = [values(at) for at, name in enumerate(header) if key_of(name) == "capacity"]
+        for row, names in enumerate(zip(*map(values, self._naming_columns), strict=True)):
+            if prices and not any(is_nonzero(each[row]) for each in prices):
+                found.update(names)
+            elif any(each[row] for each in sizes):
+                found.update(name for name in names if not name.isdigit())
+        return found
+
+    @cached_property
+    def _ticket_rows(self) -> list[bool]:
+        """For each row, whether it is evidently a ticket: it is called one, has seats instead of a
+        stock, uses a room, or is a ticket in the store."""
+        header, values = self._header, self._values
+        if any(_TICKET.search(words_of(name)) for name in header):
+            return [True] * len(values(0))
+        size_keys = {"capacity", *OWN_LIMIT_KEYS}
+        sizes = [at for at, name in enumerate(header) if key_of(name) in size_keys]
+        stocks = [at for at in self._columns_of("stock") if key_of(header[at]) not in size_keys]
+        ids, uses = self._naming_columns, self._columns_of("uses")
+        names = [*ids, *self._columns_of("title"), *self._columns_of("topic")]
+        rooms = self._room_rows | self.stored_rooms.shared
+        known = {
+            each.item
+            for each in self._options.stored_items()
+            if each.attributes and (each.attributes.uses or each.attributes.capacity)
+        }
+        cells = {at: values(at) for at in {*sizes, *stocks, *uses, *names}}
+
+        def is_ticket(row: int) -> bool:
+            def texts(columns: list[int]) -> list[str]:
+                return [cells[at][row] for at in columns if cells[at][row].lower() not in NO_VALUE]
+
+            return bool(
+                _TICKET.search(words_of(" ".join(texts(names))))
+                or (texts(sizes) and not texts(stocks))
+                or rooms.intersection(_listed(" ".join(texts(uses))))
+                or known.intersection(texts(ids))
+            )
+
+        return [*map(is_ticket, range(len(values(0))))]
 
 
 def _listed(text: str) -> set[str]:
     return {*re.findall(r"[\w.-]+", re.sub(r": *\d+", "", text))}
 
 
-def _are_lists(texts: list[str], ids: Iterable[str]) -> Iterator[bool]:
+def _are_lists(texts: list[str], ids: set[str]) -> Iterator[bool]:
     """For each distinct text, whether it is a list of these ids, with or without units."""
-    known = {*ids}
-    return (bool(words) and words <= known for words in map(_listed, {*texts}))
-
-
-def _room_rows(
-    header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
-) -> Iterator[str]:
-    """The ids of the rows that have a capacity, or no price. `Rooms` needs validated items."""
-    prices = [values(at) for at, name in enumerate(header) if price_role(name)]
-    sizes = [values(at) for at, name in enumerate(header) if key_of(name) == "capacity"]
-    for at in _id_columns(header, options):
-        for row, name in enumerate(values(at)):
-            is_free = prices and not any(is_nonzero(each[row]) for each in prices)
-            if is_free or (any(each[row] for each in sizes) and not name.isdigit()):
-                yield name
-
-
-def _is_prose(name: str, texts: list[str], header: Sequence[str], ids: set[str]) -> bool:
-    """Whether a "Uses" column describes products, as in "Cleans floors": no cell names items.
-    `ids` are the file's own ids. An import also compares such a column with the store's items."""
-    has_rooms = "capacity" in map(key_of, header)
-
-    def names_items(text: str) -> bool:
-        words = {*re.findall(r"[\w.-]+", text.casefold())}
-        has_ids = words & ids and (has_rooms or not "".join(words - ids).strip("x0123456789"))
-        is_plain = name == "uses" and (text.islower() or " " not in text)
-        return bool(text.casefold() in ids or has_ids or is_plain or _WITH_UNITS.search(text))
-
-    is_numeric = all(re.fullmatch(r"(\d+:\d+ ?)+", text) for text in texts)
-    return not (is_numeric or any(map(names_items, texts)))
+    return (bool(words) and words <= ids for words in map(_listed, {*texts}))

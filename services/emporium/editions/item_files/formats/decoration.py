@@ -22,7 +22,7 @@ def item_rows(sheet: Sheet) -> Iterator[SheetRow]:
     overall, section = _Sums(sheet), _Sums(sheet)
     in_footer = False
     for row in rows:
-        in_footer = in_footer or (row.line > last and row.line - 1 in sheet.empty_lines)
+        in_footer = in_footer or (row.line > last and row.line in sheet.after_gaps)
         if in_footer or (row.cells[0].startswith("# ") and _is_note(sheet, row)):
             sheet.report.skipped["note"].append(row.line)
         elif _is_totals_row(sheet, row, (section, overall), is_last=row.line == last):

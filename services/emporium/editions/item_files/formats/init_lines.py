@@ -7,7 +7,7 @@ know which fields were quoted, to detect a number such as 9,50 that was split in
 
 import csv
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import Final
 
@@ -39,7 +39,7 @@ def _quoted(text: str) -> str:
     return '"' + text.replace('"', '""') + '"'
 
 
-def drafts(lines: Sequence[str], first: int, report: ItemFile) -> Iterator[Draft]:
+def drafts(lines: Iterable[str], first: int, report: ItemFile) -> Iterator[Draft]:
     """Yield the unvalidated item of each init line. `first` is the index of the first init line.
     Invalid lines are recorded in `report.invalid`."""
     for number, line in enumerate(lines, 1):

@@ -3,8 +3,9 @@
 import csv
 import re
 import shlex
-from collections.abc import Iterator, Sequence
-from itertools import islice
+from collections.abc import Iterable, Iterator
+from functools import cached_property
+from itertools import islice, tee
 from typing import Final, NamedTuple
 
 from emporium.core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES
@@ -18,7 +19,7 @@ from emporium.editions.item_files.columns.columns import (
     key_of,
 )
 from emporium.editions.item_files.columns.own_limits import capacity_column, own_limit_column
-from emporium.editions.item_files.columns.rule_columns import NO_VALUE, rule_header
+from emporium.editions.item_files.columns.rule_columns import NO_VALUE, is_stock_list, rule_header
 from emporium.editions.item_files.columns.stock_columns import StockColumns
 from emporium.editions.item_files.draft import NO_CELL, Draft, FileCell
 from emporium.editions.item_files.drafts import CellError, ItemFile
@@ -27,7 +28,8 @@ from emporium.editions.item_files.options import ReadOptions
 from emporium.editions.item_files.values.amounts import could_be_one_number, readings
 
 SEPARATORS: Final = ",;\t|"
-MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions with images exceed csv's default limit
+MAX_COLUMNS: Final = 16_384  # as in a spreadsheet
+MAX_TABLE_CELLS: Final = 50_000_000
 _CURRENCY_KEYS: Final = ("currency", "currencycode")
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 
@@ -39,26 +41,40 @@ class SheetRow(NamedTuple):
     cells: list[str]
 
 
-def rows_of(lines: Sequence[str], start: int, separator: str) -> Iterator[SheetRow]:
-    """Parse the CSV rows, beginning at `lines[start]`. Raises CellError."""
+def rows_of(lines: Iterable[str], start: int, separator: str) -> Iterator[SheetRow]:
+    """Parse CSV rows. `start` is the number of the file's lines before them. Raises CellError."""
+    parsed, unparsed = tee(lines)
     reader = csv.reader(
-        (f"{line}\n" for line in islice(lines, start, None)),
-        delimiter=separator,
-        skipinitialspace=True,
+        (f"{line}\n" for line in parsed), delimiter=separator, skipinitialspace=True
     )
     first = start
     try:
         for cells in reader:
             end = start + reader.line_num
+            source = list(islice(unparsed, end - first))
             if any("\n" in cell for cell in cells):
                 # Only strict mode notices an unclosed quote, which swallows the next rows. It is
                 # not used throughout because it also rejects a space after a closing quote.
-                list(csv.reader(lines[first:end], reader.dialect, strict=True))
+                list(csv.reader(source, reader.dialect, strict=True))
             yield SheetRow(first + 1, [cell.strip(f"{BLANKS}\n") for cell in cells])
             first = end
     except csv.Error as error:
         cause = f"invalid CSV ({error}); check that each quotation mark in this row is closed"
         raise CellError(FileCell("", first + 1, ""), cause) from None
+
+
+def check_size(line: int, rows: int, columns: int = 1) -> None:
+    """Raise CellError if a file is too large up to `line`. `rows` counts its nonempty rows, and
+    `columns` the cells of the longest row."""
+    if rows > MAX_ROWS:
+        excess = f"{MAX_ROWS:,} rows"
+    elif columns > MAX_COLUMNS:
+        excess = f"{MAX_COLUMNS:,} columns"
+    elif rows * columns > MAX_TABLE_CELLS:
+        excess = f"{MAX_TABLE_CELLS:,} cells"
+    else:
+        return
+    raise CellError(FileCell("", line, ""), f"the table has more than {excess}")
 
 
 class Sheet:
@@ -71,9 +87,10 @@ class Sheet:
         self.options, self.report = options, report
         self._separator = separator
         self._line, names = next(rows)
+        check_size(self._line, 1, len(names))
         self.header = [" ".join(name.split()) for name in names]
         self._named = max(index for index, name in enumerate(self.header) if name) + 1
-        self._ignored = {at for name in options.ignored_columns for at in self._to_ignore(name)}
+        self._ignored = self._to_ignore(options.ignored_columns)
         self.header = ["" if at in self._ignored else name for at, name in enumerate(self.header)]
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
@@ -83,29 +100,40 @@ class Sheet:
         self._merged: tuple[int, int] | None = None  # the columns of own limits and of capacities
         self._moved: dict[tuple[int, int], str] = {}  # (line, column) -> the cell's former column
         self.rows: list[SheetRow] = []
-        self.empty_lines: set[int] = set()
-        for count, row in enumerate(rows, 2):
+        self.after_gaps: set[int] = set()  # the lines of the rows that follow an empty row
+        self._read(rows, names)
+
+    def _read(self, rows: Iterator[SheetRow], names: list[str]) -> None:
+        count, width, empty_line = 1, len(names), 0
+        for row in rows:
             if not "".join(row.cells).strip():
-                self.empty_lines.add(row.line)
-            elif count - len(self.empty_lines) > MAX_ROWS:
-                cause = f"the table has more than {MAX_ROWS:,} rows"
-                raise CellError(FileCell("", row.line, ""), cause)
-            elif row.cells == names:
-                report.skipped["repeated header"].append(row.line)
+                empty_line = row.line
+                continue
+            count, width = count + 1, max(width, len(row.cells))
+            check_size(row.line, count, width)
+            if row.line == empty_line + 1:
+                self.after_gaps.add(row.line)
+            if row.cells == names:
+                self.report.skipped["repeated header"].append(row.line)
             else:
                 self.rows.append(row)
 
-    def _to_ignore(self, ignored: str) -> list[int]:
-        found = [
-            at
-            for at, name in enumerate(self.header)
-            if (name or f"column {at + 1}").casefold().split() == ignored.casefold().split()
-        ]
-        if not found:
+    def _to_ignore(self, ignored: Iterable[str]) -> set[int]:
+        def folded(name: str) -> str:
+            return " ".join(name.casefold().split())
+
+        columns = [folded(name or f"column {at + 1}") for at, name in enumerate(self.header)]
+        wanted, present = {folded(name): name for name in ignored}, {*columns}
+        for missing in (name for key, name in wanted.items() if key not in present):
             names = ", ".join(repr(name[:40]) for name in self.header if name)
-            cause = f"no column {ignored!r} to ignore among {names}"
+            cause = f"no column {missing!r} to ignore among {names}"
             raise CellError(FileCell("", self._line, ""), cause)
-        return found
+        return {at for at, key in enumerate(columns) if key in wanted}
+
+    @cached_property
+    def is_stock_list(self) -> bool:
+        """Whether the table is a delivery or a count."""
+        return is_stock_list(self.header, self.options)
 
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to item fields, and mark a row as invalid if an unquoted separator has

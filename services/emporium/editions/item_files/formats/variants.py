@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from typing import Final
 
+from emporium.core.contracts.rules.limits import LONGEST_TITLE
 from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
@@ -47,9 +48,8 @@ class Variants:
         self._sheet = sheet
         names = {at: words_of(sheet.header[at]) for at in sheet.unused()}
         self._options = [at for at, name in names.items() if _OPTION.fullmatch(name)]
-        self._attributes = [
-            at for at, name in names.items() if _ATTRIBUTE.search(name) and at not in self._options
-        ]
+        others = sorted(names.keys() - self._options)
+        self._attributes = [at for at in others if _ATTRIBUTE.search(names[at])]
         self._kind = next(filter(self._holds_kinds, map(sheet.keys.get, _KIND)), None)
         self._group = next((sheet.keys[key] for key in _GROUP if key in sheet.keys), None)
         self._products: dict[int, SheetRow] = {}
@@ -192,6 +192,8 @@ def with_options(title: str, options: list[str]) -> str:
     """Append to `title` the option values that it does not mention yet."""
     added: list[str] = []
     for option in options:
-        if _spaced(option) not in _spaced(" ".join([title, *added])):
+        if len(text := " ".join([title, *added])) > LONGEST_TITLE:
+            break  # the title is invalid already
+        if _spaced(option) not in _spaced(text):
             added.append(option)
     return f"{title} - {' / '.join(added)}" if added else title

@@ -2,13 +2,13 @@
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from emporium.core.ops.child import run_script
-from emporium.core.ops.text_files import FileError, read_text
+from emporium.core.ops.text_files import FileError, read_lines
 from emporium.editions.item_files.columns.column_names import words_of
 from emporium.editions.item_files.columns.columns import LOCAL_STOCK, fields_in
 from emporium.editions.item_files.formats import workbook_script as script
@@ -20,8 +20,8 @@ _ZIP: Final = b"PK\x03\x04"
 _OLE: Final = b"\xd0\xcf\x11\xe0"
 _DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 _MAX_SHOWN: Final = 5
-# How many nonempty rows are searched for the header. This exceeds `reader.MAX_TITLE_ROWS`, so it
-# covers every header that the reader can find.
+# How many nonempty rows are searched for the header. This exceeds `detection.MAX_TITLE_ROWS`, so
+# it covers every header that the reader can find.
 _MAX_HEADER_ROW: Final = 60
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 _ERROR: Final = re.compile(r"#N/A|#[A-Z/0]+[!?]|Err:[0-9]+")
@@ -33,7 +33,7 @@ _ADVICE: Final = "save only the table of items as .xlsx, .ods or CSV UTF-8, with
 class Table(NamedTuple):
     """The text of a file, or of one of its sheets."""
 
-    text: str
+    lines: Iterable[str]  # a text file is read during the iteration, which raises FileError
     warning: str
     others: dict[str, bool]  # whether each other sheet with values is visible
     sheet: str = ""
@@ -51,17 +51,16 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
     except OSError as error:
         raise FileError(f"{path}: {error.strerror or error}") from None
     if not output:
-        text = read_text(path, options.encoding)
-        if options.sheet:
+        if options.sheet and Path(path).exists():
             raise FileError(f"{path}: --sheet applies only to an .xlsx or .ods workbook")
-        return Table(text, "", {})
+        return Table(read_lines(path, options.encoding), "", {})
     rows = map(json.loads, output.splitlines())
     name, others, first_column, merged = next(rows)
     lines = _Lines(first_column, options)
     text = "".join(lines.line(number, row) for number, row in enumerate(rows, 1))
     has_header = len(lines.fields) > 1 or '"init"\t' in text
     warning, problem = lines.warning(), "; ".join(lines.problems(merged))
-    return Table(text, warning, others, name, has_header, problem)
+    return Table(text.split("\n"), warning, others, name, has_header, problem)
 
 
 def _sheet_of(path: Path, sheet: str) -> bytes:

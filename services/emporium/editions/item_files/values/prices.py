@@ -137,16 +137,20 @@ class Prices:
                 adjustments.append(("regular", price))
             price = sale
         elif self._discounts:
-            for index, named in self._discounts.items():
-                discount = self._first((row, parent), [index])
-                if _NONZERO_DIGIT.search(discount.text):
-                    self._check_dates((row, parent), discount)
-                    mode = self._first((row, parent), self._modes).text
-                    unit = _unit_of(discount.text) or _unit_of(mode) or named
-                    adjustments.append((unit, discount))
+            adjustments += self._discounts_of((row, parent))
         if self._dates and not sale and all(kind == "surcharge" for kind, _ in adjustments):
             self._check_undiscounted(row)
         return draft._replace(price=price, adjustments=tuple(adjustments))
+
+    def _discounts_of(self, rows: tuple[SheetRow, ...]) -> list[tuple[str, FileCell]]:
+        """The unit and the cell of each discount that applies to these rows."""
+        cells = ((unit, self._first(rows, [at])) for at, unit in self._discounts.items())
+        found = [(unit, cell) for unit, cell in cells if _NONZERO_DIGIT.search(cell.text)]
+        if not found:
+            return []
+        self._check_dates(rows, found[0][1])
+        mode = _unit_of(self._first(rows, self._modes).text)
+        return [(_unit_of(cell.text) or mode or unit, cell) for unit, cell in found]
 
     def _check_undiscounted(self, row: SheetRow) -> None:
         """A date in a row without a discount cannot be a discount period. Reject it if it may be
