@@ -52,7 +52,6 @@ def is_linear(work, size):
         {"Room": "hall"},
         {"Uses": "Cleans floors"},
         {"Registration end date": "2030-01-01"},
-        {"Location": "attic"},
         {"Discount %": "2", "Discount type": "", "Discount from": ""},
     ],
     ids=lambda columns: next(iter(columns)),
@@ -63,6 +62,16 @@ def test_the_work_is_linear_in_the_columns(columns):
     def work(size):
         names = "".join(f",{name.format(n)}" for n in range(size) for name in columns)
         return calls(f"{HEADER}{names}\nk,Kite,5,4{f',{",".join(columns.values())}' * size}")
+
+    assert is_linear(work, 12)
+
+
+def test_the_work_is_linear_in_the_locations_of_a_count():
+    """A location is harmless only in a table without prices."""
+
+    def work(size):
+        text = f"sku,stock{',Location' * size}\nk,4{',attic' * size}"
+        return calls(text, is_import=True, stock_use="set")
 
     assert is_linear(work, 12)
 

@@ -170,7 +170,7 @@ class _Table:
     @cached_property
     def _room_rows(self) -> set[str]:
         """The ids of the rows that have a capacity, or no price. `Rooms` needs validated items."""
-        header, values, found = self._header, self._values, set()
+        header, values, found = self._header, self._values, set[str]()
         prices = [values(at) for at, name in enumerate(header) if price_role(name)]
         sizes = [values(at) for at, name in enumerate(header) if key_of(name) == "capacity"]
         for row, names in enumerate(zip(*map(values, self._naming_columns), strict=True)):
