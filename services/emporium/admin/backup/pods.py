@@ -531,8 +531,9 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
     dialect = store.get("dialect")
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
         yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     for role in parts:
-        pods.mark_replacing(role, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()))
+        pods.mark_replacing(role, now)
         pods.scale(role, 0)
         yield f"{role}: stopped"
     for role, states in parts.items():
