@@ -13,11 +13,12 @@ import json
 import random
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, Protocol
+from types import MappingProxyType
+from typing import Any, NamedTuple, Protocol
 
 from emporium.client import responses
 from emporium.client._paths import path_to
@@ -36,6 +37,7 @@ DEFINITE = (*GOOD, 404, 409)
 SELL_SHARE = 0.5
 START_S = 10.0
 PROGRESS_S = 0.2
+Body = dict[str, Any] | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,16 +58,33 @@ class CustomerSettings:
     items: tuple[str, ...] = ()  # the items to choose from; if empty, all items of the store
 
 
-Attempt = tuple[HttpAnswer | None, str]
-"""A response, or None, and a description that begins with the status or the kind of failure."""
+class Attempt(NamedTuple):
+    """A response, or None, and a `reason` that begins with the status or the kind of failure. If
+    the response is the store's own, the other fields have its status, fields and cache hit."""
+
+    answer: HttpAnswer | None
+    reason: str
+    status: int = 0
+    found: Mapping[str, Any] = MappingProxyType({})
+    cached: bool = False
+
+    @classmethod
+    def of(cls, answer: HttpAnswer, path: str, request_id: str, body: Body) -> Attempt:
+        """Interpret the response to a request."""
+        if body:
+            is_own = responses.settles(answer, path, request_id, body)
+        else:
+            is_own = responses.is_about(answer, path)
+        reason = str(answer.status)
+        if not is_own:
+            return cls(answer, reason)
+        return cls(answer, reason, *read_answer(answer), answer.cached)
 
 
 class Transport(Protocol):
     """Sends one customer's requests."""
 
-    def attempt(
-        self, method: str, path: str, request_id: str, body: dict[str, Any] | None
-    ) -> Steps[Attempt]:
+    def attempt(self, method: str, path: str, request_id: str, body: Body) -> Steps[Attempt]:
         """Send one request to the current frontend, and never repeat it."""
 
     def next_frontend(self, answer: HttpAnswer | None, /) -> Steps[None]:
@@ -78,11 +97,10 @@ class _SdkTransport:
     def __init__(self, client: Client) -> None:
         self._client = client
 
-    def attempt(
-        self, method: str, path: str, request_id: str, body: dict[str, Any] | None
-    ) -> Steps[Attempt]:
+    def attempt(self, method: str, path: str, request_id: str, body: Body) -> Steps[Attempt]:
         yield from ()
-        return self._client.attempt(method, path, request_id, body)
+        answer, reason = self._client.attempt(method, path, request_id, body)
+        return Attempt.of(answer, path, request_id, body) if answer else Attempt(None, reason)
 
     def next_frontend(self, answer: HttpAnswer | None) -> Steps[None]:
         yield from ()
@@ -107,6 +125,7 @@ class Visit:
                 f"the sell share must be 0, not {settings.sell_share:g}:"
                 " this edition does not allow selling"
             )
+        self.paths = {name: path_to(self.shop.items + "{}", name) for name in self.items}
         self.settings = settings
         self.show = show
         self.showing = threading.Lock()
@@ -179,7 +198,7 @@ class Customer:
     def look_up(self) -> Steps[None]:
         """Look up a random item, and trade it with probability p."""
         name = self._rng.choice(self._visit.items)
-        status, found = yield from self._ask(LOOKUP, "GET", path_to(self._shop.items + "{}", name))
+        status, found = yield from self._ask(LOOKUP, "GET", self._visit.paths[name])
         shown = str(found.get("quantity"))
         if status and (found.get("name") != name or not shown.isdecimal()):
             self._visit.mismatches.append(f"expected item {name}, got {found or status}")
@@ -215,23 +234,16 @@ class Customer:
         method: str,
         path: str,
         request_id: str = "",
-        body: dict[str, Any] | None = None,
-    ) -> Steps[tuple[int, dict[str, Any]]]:
+        body: Body = None,
+    ) -> Steps[tuple[int, Mapping[str, Any]]]:
         """Retry a request until it gets a definite response or runs out of attempts. Returns the
         status (0 without a definite response) and the response's fields."""
         began = time.monotonic()
         noticed: list[str] = []
-        status, found, cached = 0, dict[str, Any](), False
-        attempts: list[Attempt] = []
+        status, attempts = 0, []
         while not status and len(noticed) < self._settings.tries:
-            answer, reason = yield from self._store.attempt(method, path, request_id, body)
-            attempts.append((answer, reason))
-            if answer is not None and (
-                responses.settles(answer, path, request_id, body)
-                if body
-                else responses.is_about(answer, path)
-            ):
-                (status, found), cached = read_answer(answer), answer.cached
+            attempts.append((yield from self._store.attempt(method, path, request_id, body)))
+            answer, reason, status, found, cached = attempts[-1]
             if status not in DEFINITE:
                 status = 0
                 noticed.append(_kind_of(reason))
@@ -246,7 +258,7 @@ class Customer:
         if self._visit.show:
             sent = f"{method} {path} {json.dumps(body)}" if body else f"{method} {path}"
             with self._visit.showing:
-                for answer, reason in attempts:
+                for answer, reason, *_ in attempts:
                     received = f"{answer.status} {json.dumps(answer.content)}" if answer else reason
                     self._visit.show(f"client {self._number}: {sent} -> {received}")
         return status, found

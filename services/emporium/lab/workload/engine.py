@@ -44,7 +44,8 @@ class LoadEngine[T]:
         self._seed = seed
         self._on_error = on_error
         self._stopping = threading.Event()
-        self._changed = threading.Condition()
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
         self._running: list[str] = []
         self._counts: Counter[str] = Counter()
         self._samples: deque[T] = deque(maxlen=max_samples)
@@ -75,8 +76,9 @@ class LoadEngine[T]:
 
     def record(self, sample: T | None = None, **counts: int) -> None:
         """Store a sample and add to counters."""
-        with self._changed:
-            self._counts.update({name: int(count) for name, count in counts.items()})
+        with self._lock:
+            for name, count in counts.items():
+                self._counts[name] += count
             if sample is not None:
                 self._samples.append(sample)
 

@@ -4,15 +4,17 @@ Threads that share an interpreter wait for each other, so with the SDK most of a
 would be the customers' own CPU time.
 """
 
-import json
 import random
+import re
 import threading
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
-from typing import Any
+from functools import lru_cache
 from urllib.parse import urlsplit
+
+import msgspec
 
 from emporium.client.addresses import base_url
 from emporium.client.connection_errors import BROKEN, TIME_OUT
@@ -20,12 +22,29 @@ from emporium.client.responses import KEY_HEADER, HttpAnswer
 from emporium.lab.report.customers import CustomerReport
 from emporium.lab.workload import customers, event_loop
 from emporium.lab.workload.connection import LoadConnection
-from emporium.lab.workload.customers import Attempt, Customer, CustomerSettings, Visit
+from emporium.lab.workload.customers import Attempt, Body, Customer, CustomerSettings, Visit
 from emporium.lab.workload.event_loop import Steps, sleep
 from emporium.lab.workload.generator import RECONNECT_S, TIMEOUT_S
 
 TICK_S = 1.0
 """How often timeouts are checked. With slow storage, frequent checks would outnumber requests."""
+_CACHE_STATUS = re.compile(rb"\r\nCache-Status: [^\r]*")
+
+
+def _answer(status: int, headers: bytes, body: bytes) -> HttpAnswer:
+    lines = (line.partition(":") for line in headers.decode("latin-1").split("\r\n"))
+    received = {name.title(): value.strip() for name, _, value in lines}
+    try:
+        return HttpAnswer(status, msgspec.json.decode(body), received)
+    except ValueError:
+        return HttpAnswer(status, {}, received)
+
+
+@lru_cache(maxsize=1024)
+def _lookup(path: str, status: int, cache_status: bytes, body: bytes) -> Attempt:
+    """Interpret a lookup's response, which repeats until its item changes. No other header matters
+    if there is a Cache-Status."""
+    return Attempt.of(_answer(status, cache_status, body), path, "", None)
 
 
 class _FastTransport:
@@ -40,24 +59,19 @@ class _FastTransport:
         with suppress(OSError):
             yield from self._connections[self._current].connect()
 
-    def attempt(
-        self, method: str, path: str, request_id: str, body: dict[str, Any] | None
-    ) -> Steps[Attempt]:
+    def attempt(self, method: str, path: str, request_id: str, body: Body) -> Steps[Attempt]:
         headers = {KEY_HEADER: request_id} if request_id else {}
         if body:
             headers["Content-Type"] = "application/json"
         connection = self._connections[self._current]
-        payload = json.dumps(body).encode() if body else None
+        payload = msgspec.json.encode(body) if body else None
         response = yield from connection.exchange((method, path, payload, headers))
         if not response.status:
-            return None, TIME_OUT if connection.latency_ms >= 1000 * TIMEOUT_S else BROKEN
-        lines = (line.partition(":") for line in response.headers.decode("latin-1").split("\r\n"))
-        received = {name.title(): value.strip() for name, _, value in lines}
-        try:
-            content = json.loads(connection.body())
-        except ValueError:
-            content = {}
-        return HttpAnswer(response.status, content, received), str(response.status)
+            return Attempt(None, TIME_OUT if connection.latency_ms >= 1000 * TIMEOUT_S else BROKEN)
+        if not request_id and (found := _CACHE_STATUS.search(response.headers)):
+            return _lookup(path, response.status, found[0], connection.body())
+        answer = _answer(response.status, response.headers, connection.body())
+        return Attempt.of(answer, path, request_id, body)
 
     def next_frontend(self, _answer: HttpAnswer | None) -> Steps[None]:
         self._current = (self._current + 1) % len(self._connections)
@@ -100,9 +114,8 @@ def _run(
     """`continues` gets the number of lookups that a customer has done."""
     settings = visit.settings
 
-    def session(number: int, transport: _FastTransport) -> Steps[None]:
-        rng = random.Random(f"{settings.seed}-{number}")
-        customer, done = Customer(number, transport, rng, visit), 0
+    def session(customer: Customer) -> Steps[None]:
+        done = 0
         while continues(done):
             yield from customer.look_up()
             done += 1
@@ -116,7 +129,11 @@ def _run(
             for number in range(settings.clients)
         ]
         event_loop.run(transport.connect() for transport in transports)
+        # Built first, because seeding one customer would delay the responses of the others.
+        sessions = [
+            session(Customer(number, each, random.Random(f"{settings.seed}-{number}"), visit))
+            for number, each in enumerate(transports)
+        ]
         used_s = time.thread_time()
-        sessions = (session(number, each) for number, each in enumerate(transports))
         event_loop.run(sessions, tick_s=TICK_S)
         return visit.report(time.thread_time() - used_s)
