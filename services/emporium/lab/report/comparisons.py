@@ -1,6 +1,7 @@
 """Words and plots for figures with a spread. No difference within the spread is stated."""
 
 from collections.abc import Mapping, Sequence
+from itertools import combinations
 from typing import Any, Final
 
 from emporium.lab.bench.course.repeats import MIN_RUNS, Repeated
@@ -21,39 +22,71 @@ SPREAD: Final = f"""Parentheses and error bars show the spread, which is the ran
 
 def ms(latency: Repeated) -> str:
     """A latency with its spread, and with fewer decimals the longer it is."""
-    return latency.text(" ms", digits_for(latency))
+    return latency.text(" ms", _digits(latency))
 
 
-def digits_for(latency: Repeated) -> int:
+def cell(latency: Repeated) -> str:
+    """A latency in a table, with the digits that `ms` gives it in the text."""
+    return latency.text(digits=_digits(latency))
+
+
+def _digits(latency: Repeated) -> int:
     """The decimals that give a latency in ms about three significant digits."""
     return sum(latency.mean < limit for limit in (10, 100)) if latency else 0
 
 
+def listed(phrases: Sequence[str]) -> str:
+    """Join phrases with commas and a final "and"."""
+    return " and ".join(filter(None, [", ".join(phrases[:-1]), *phrases[-1:]]))
+
+
 def versus(own: Repeated, other: Repeated, where: str) -> str:
     """Compare two latencies: "OWN, compared with OTHER `where`: 1.00 ms (50%) less"."""
-    both = f"{ms(own)}, compared with {ms(other)} {where}"
-    if not (sign := own.compare(other)):
-        return f"{both}: {_unclear(own, other)}"
+    verdict = _gap(own, other) if own.compare(other) else _unclear(own, other)
+    return f"{ms(own)}, compared with {ms(other)} {where}: {verdict}"
+
+
+def _gap(own: Repeated, other: Repeated) -> str:
     gap = abs(own.mean - other.mean)
-    return f"{both}: {ms(Repeated((gap,)))} ({gap / other.mean:.0%}) {MORE if sign > 0 else LESS}"
+    word = MORE if own.mean > other.mean else LESS
+    return f"{ms(Repeated((gap,)))} ({gap / other.mean:.0%}) {word}"
+
+
+def differences(subject: str, pairs: Mapping[str, tuple[Repeated, Repeated]]) -> str:
+    """Compare two latencies at every setting, such as "with 1 client". `subject` names both, and
+    ends with the one that takes more or less time. Settings without both values are ignored."""
+    measured = {place: pair for place, pair in pairs.items() if all(pair)}
+    clear = {place: pair for place, pair in measured.items() if pair[0].compare(pair[1])}
+    rest = [place for place in measured if place not in clear]
+    unclear = _unclear(*(each for place in rest for each in measured[place]))
+    if not clear:
+        return f"{subject} shows no clear change at any setting: {unclear}." if rest else ""
+    gaps = [f"{_gap(*pair)} {place}" for place, pair in clear.items()]
+    others = f"; {listed(rest)}, {unclear}" if rest else ""
+    return f"{subject} takes {listed(gaps)}{others}."
 
 
 def trend(subject: str, series: Mapping[str, Repeated], unit: str = " ms") -> str:
-    """A sentence on how a figure changes from the first to the last of its settings, which are
-    phrases such as "with 1 client". Settings without a value are ignored."""
-    places = [place for place, figure in series.items() if figure]
-    if not places:
-        return ""
-    first, last = series[places[0]], series[places[-1]]
-    begin, end = (
-        f"{ms(series[place]) if unit == ' ms' else series[place].text(unit, 0)} {place}"
-        for place in (places[0], places[-1])
-    )
-    if len(places) == 1:
-        return f"{subject} is {begin}."
-    if sign := last.compare(first):
-        return f"{subject} {RISES if sign > 0 else FALLS} from {begin} to {end}."
-    return f"{subject} is {begin} and {end}: {_unclear(first, last)}."
+    """A sentence on how a figure changes over its settings, which are phrases such as "with 1
+    client". It has the longest clear rise and the longest clear fall between any two of them.
+    Settings without a value are ignored."""
+    figures = [figure for figure in series.values() if figure]
+    texts = [
+        f"{ms(figure) if unit == ' ms' else figure.text(unit, 0)} {place}"
+        for place, figure in series.items()
+        if figure
+    ]
+    if len(texts) <= 1:
+        return f"{subject} is {texts[0]}." if texts else ""
+    spans = sorted(combinations(range(len(figures)), 2), key=lambda span: span[0] - span[1])
+    changes: dict[int, str] = {}
+    for first, last in spans:
+        if sign := figures[last].compare(figures[first]):
+            word = RISES if sign > 0 else FALLS
+            changes.setdefault(sign, f"{word} from {texts[first]} to {texts[last]}")
+    if changes:
+        return f"{subject} {', and '.join(changes.values())}."
+    return f"{subject} is {texts[0]} and {texts[-1]}: {_unclear(*figures)}."
 
 
 def _unclear(*figures: Repeated) -> str:

@@ -117,7 +117,7 @@ def _table(found: Evaluation, title: str, rows: Sequence[_Row]) -> DataTable:
     """A table with a column for each number of clients."""
     return DataTable(
         [f"{title} (mean ms)", *(plural(count, "client") for count in found.clients)],
-        [[name, *(each.text() for each in values)] for name, values in rows],
+        [[name, *map(comparisons.cell, values)] for name, values in rows],
     )
 
 
@@ -146,9 +146,11 @@ def _tiers(found: Evaluation) -> list[Block]:
         includes the tiers that it calls. The plot shows each tier's own share, where HTTP is the
         time between the client and the frontend's handler. The catalog call is timed by the
         frontend for a search or lookup, and by the order leader for a purchase. A purchase makes
-        one catalog call, because a single log entry decides stock, price and order number. The
-        bookstore's /buy route uses the order replicas in rotation. When a follower forwards the
-        request, the extra hop counts as order time and the response has no catalog time."""
+        one catalog call, because a single log entry decides stock, price and order number. For that
+        call, the activity log has the designs' two lines: query_by_item for its stock check, and
+        update for its deduction. The bookstore's /buy route uses the order replicas in rotation.
+        When a follower forwards the request, the extra hop counts as order time and the response
+        has no catalog time."""
     return [Paragraph(method), *_tier_tables(found)]
 
 
@@ -173,11 +175,12 @@ def tier_rows(operation: str, cells: Sequence[Cell]) -> list[_Row]:
 def _invalidation(found: Evaluation) -> list[Block]:
     method = """One client looks up a cached book, buys it, and looks it up again. The purchase
         invalidates the cache entry before it returns, so the second lookup misses and refills the
-        cache. Each run contributes the median of its cycles."""
+        cache. An invalidation alone is timed as a request to the cache server's /invalidate_cache.
+        Each run contributes the median of its cycles."""
     rows = [
         [
             MODE_NAMES[each.mode],
-            *(each.latency(step).text() for step in STEPS),
+            *(comparisons.cell(each.latency(step)) for step in STEPS),
             f"{each.before_copies:.0%}",
             f"{each.after_copies:.0%}",
         ]

@@ -125,7 +125,7 @@ def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
 
 
 def _over_time(pyplot: Any, result: ParameterSweepResult) -> Any:
-    figure, axis = pyplot.subplots(figsize=(9, 3), layout="constrained")
+    figure, axis = pyplot.subplots(figsize=(9, 3.6), layout="constrained")
     requests = result.during_kills.requests if result.during_kills else []
     for kind, colour in KIND_COLOURS.items():
         slowest: dict[int, float] = {}
@@ -140,10 +140,13 @@ def _over_time(pyplot: Any, result: ParameterSweepResult) -> Any:
         labels = ("killed", "recovered") if number == 0 else (None, None)
         axis.axvline(kill.killed_s, color="#e6194b", label=labels[0], zorder=0)
         axis.axvline(kill.healthy_s, color="#808080", ls="--", label=labels[1], zorder=0)
-        name = f"{kill.name}\n(leader)" if kill.led else kill.name
-        top = {"xy": (kill.killed_s, 1), "xycoords": ("data", "axes fraction")}
-        axis.annotate(name, xytext=(3, 0), textcoords="offset points", va="top", **top)
-    axis.set_ylim(0, 1.25 * axis.get_ylim()[1])  # leaves room for the replicas' names
+    # The replicas' names are above the plot, where no line or point can cross them.
+    names = [f"{kill.name} (leader)" if kill.led else kill.name for kill in result.kills]
+    top = axis.secondary_xaxis("top")
+    times = [kill.killed_s for kill in result.kills]
+    top.set_xticks(times, names, rotation=40, ha="left", rotation_mode="anchor")
+    top.spines["top"].set_visible(False)
+    axis.set_ylim(bottom=0)
     axis.set_xlabel("time (s)")
     axis.set_ylabel(f"max latency per {WINDOW_S:g} s (ms)")
     legend_above(figure, axis)

@@ -1,13 +1,22 @@
 """Answers the evaluation questions of the course designs 002 to 004 from a sweep's figures."""
 
 from collections.abc import Iterator, Sequence
+from itertools import product
 from typing import Final
 
 from emporium.core.ops.terminal import plural
 from emporium.lab.bench.course.cost_by_tier import OFF
 from emporium.lab.bench.course.parameter_sweep import MeasuredPoint, ParameterSweepResult
-from emporium.lab.bench.course.repeats import Repeated
-from emporium.lab.report.comparisons import ms, trend, versus, without_gaps
+from emporium.lab.bench.course.repeats import MIN_RUNS, Repeated
+from emporium.lab.report.comparisons import (
+    FALLS,
+    RISES,
+    differences,
+    ms,
+    trend,
+    versus,
+    without_gaps,
+)
 from emporium.lab.report.customers import (
     KINDS,
     LOOKUP,
@@ -66,31 +75,34 @@ def _caching(result: ParameterSweepResult) -> Iterator[str]:
 
 def _one_cache(pairs: Sequence[tuple[MeasuredPoint, MeasuredPoint]], edition: str) -> Iterator[str]:
     """Each pair has a point with the cache, and the same point without it."""
-
-    def compared(own: MeasuredPoint, plain: MeasuredPoint, kind: str) -> str:
-        return versus(own.latency(kind), plain.latency(kind), "without it")
-
     for own, plain in pairs:
+        lookups = versus(own.latency(LOOKUP), plain.latency(LOOKUP), "without it")
         yield (
             f"At p = {own.p:.0%}, cache {own.cache} serves {own.report.cached_share(LOOKUP):.0%} of"
-            f" the lookups. They take {compared(own, plain, LOOKUP)}."
+            f" the lookups. They take {lookups}."
         )
-    if any(own.latency(LOOKUP).compare(plain.latency(LOOKUP)) for own, plain in pairs):
-        savings = {_at(own): _saving(own, plain) for own, plain in pairs}
-        yield trend("The share of lookup latency that the cache saves", savings, "%")
-    own, plain = pairs[-1]
+    first, last = pairs[0], pairs[-1]
+    if sign := _savings(*last).compare(_savings(*first)):
+        yield (
+            f"The share of lookup latency that the cache saves {RISES if sign > 0 else FALLS}"
+            f" from p = {first[0].p:.0%} to p = {last[0].p:.0%}."
+        )
     for kind in KINDS[1:]:
-        if own.latency(kind) and plain.latency(kind):
-            name, comparison = kind_names(edition)[kind], compared(own, plain, kind)
-            yield f"At p = {own.p:.0%}, {name} latency with the cache is {comparison}."
-    if own.latency(ORDER).compare(plain.latency(ORDER)):
+        yield differences(
+            f"Compared with no cache, each {kind_names(edition)[kind]}",
+            {_at(own): (own.latency(kind), plain.latency(kind)) for own, plain in pairs},
+        )
+    if any(own.latency(ORDER).compare(plain.latency(ORDER)) for own, plain in pairs):
         yield UNEQUAL_LOAD
 
 
-def _saving(own: MeasuredPoint, plain: MeasuredPoint) -> Repeated:
-    """In percent, run by run."""
-    runs = zip(own.latency(LOOKUP).values, plain.latency(LOOKUP).values, strict=False)
-    return Repeated.of(100 * (1 - cached / uncached) for cached, uncached in runs)
+def _savings(own: MeasuredPoint, plain: MeasuredPoint) -> Repeated:
+    """The saved fraction for every pairing of two runs. Its range includes zero exactly if the
+    latencies' ranges overlap, so that it cannot contradict their comparison."""
+    cached, uncached = own.latency(LOOKUP).values, plain.latency(LOOKUP).values
+    if min(len(cached), len(uncached)) < MIN_RUNS:
+        return Repeated(())
+    return Repeated.of(1 - each / other for each, other in product(cached, uncached))
 
 
 def slowest_during(result: ParameterSweepResult, *, led: bool) -> Repeated:

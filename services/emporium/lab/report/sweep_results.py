@@ -12,7 +12,7 @@ from emporium.lab.bench.course.parameter_sweep import (
     ParameterSweepResult,
 )
 from emporium.lab.bench.course.repeats import Repeated
-from emporium.lab.report.comparisons import SPREAD, client_cost, digits_for, ms, sections
+from emporium.lab.report.comparisons import SPREAD, cell, client_cost, ms, sections
 from emporium.lab.report.customers import LOOKUP
 from emporium.lab.report.document import Block, DataTable, Paragraph, Plot, Section
 from emporium.lab.report.sweep_answers import (
@@ -83,13 +83,9 @@ def _client_cost(result: ParameterSweepResult) -> Paragraph:
     return client_cost(cpu_ms, statistics.fmean(hits) if hits else None)
 
 
-def _cell(latency: Repeated) -> str:
-    return latency.text(digits=digits_for(latency))
-
-
 def _latency_rows(result: ParameterSweepResult) -> list[list[str]]:
     return [
-        [f"{name}, cache {cache}", *(_cell(each.latency(kind)) for each in points)]
+        [f"{name}, cache {cache}", *(cell(each.latency(kind)) for each in points)]
         for kind, name in kind_names(result.asked.edition).items()
         for cache, points in result.by_cache.items()
     ]

@@ -202,7 +202,8 @@ class ContinuousBuyers(_Mode):
 class Cycle(_Mode):
     """Fills the cache, then times a lookup, a purchase and another lookup, `rounds` times.
 
-    Returns the latencies of the three steps and the cache hits of both lookups.
+    With the address of a `cache` server and the operator's `token`, it then times as many
+    invalidations there. Returns the latencies of the steps and the cache hits of both lookups.
     """
 
     def _run(self) -> dict[str, Any]:
@@ -221,7 +222,18 @@ class Cycle(_Mode):
                     if name in hits:
                         hits[name] += "; hit" in response.header("Cache-Status")
 
+        def invalidations(cache: LoadConnection) -> Steps[None]:
+            headers = {"Authorization": f"Bearer {self._task['token']}"}
+            request = "GET", "/invalidate_cache?item_number=1", None, headers
+            found = latencies["invalidation"] = []
+            for _ in range(int(self._task["rounds"])):
+                yield from connection.exchange(lookup)
+                if (yield from cache.exchange(request)).status in GOOD:
+                    found.append(cache.latency_ms)
+
         event_loop.run([client()])
+        if address := self._task.get("cache"):
+            event_loop.run([invalidations(self._connection(TIMEOUT_S, address))])
         return {"latencies_ms": latencies, "copies": hits}
 
 

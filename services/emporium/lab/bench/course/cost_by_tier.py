@@ -39,6 +39,8 @@ CLIENT = "client"
 """The name of the end-to-end latency among the tiers."""
 STEPS = BEFORE, PURCHASE, AFTER = "hit", "buy", "after"
 """The requests of an invalidation cycle."""
+INVALIDATION = "invalidation"
+"""A request that only invalidates an entry of a cache server."""
 WARM = 7  # the warm-up covers this many books, because each client starts at the next one
 LEAST_ROUNDS = 10
 ROUNDS_SHARE = 5  # the number of invalidation cycles is the request count divided by this
@@ -79,8 +81,8 @@ class CopyLifetime:
     failed: int = 0
 
     def latency(self, step: str) -> Repeated:
-        """The latency of one of the `STEPS`."""
-        return Repeated.of(self.runs_ms[step])
+        """The latency of one of the `STEPS`, or of an `INVALIDATION` if there is a cache server."""
+        return Repeated.of(self.runs_ms.get(step, ()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +148,8 @@ class CostByTier:
                     self._sample(addresses[mode], operation, count)
                 )
             for mode, address in addresses.items():
-                cycles[mode].append(generator.Cycle({"address": address, "rounds": rounds}).run())
+                task = {"address": address, "rounds": rounds} | _cache_server(clusters[mode])
+                cycles[mode].append(generator.Cycle(task).run())
         return Evaluation(
             systems_under_test.machine(),
             self.requests,
@@ -181,6 +184,11 @@ def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evalu
         return CostByTier(tuple(clients), requests).run(clusters, progress)
 
 
+def _cache_server(cluster: Cluster) -> dict[str, str]:
+    caches = cluster.replicas("cache")
+    return {"cache": caches[0].address, "token": cluster.operator_token()} if caches else {}
+
+
 def _cell(operation: str, mode: str, clients: int, samples: Sequence[dict[str, Any]]) -> Cell:
     means = [
         {CLIENT: statistics.fmean(sample["latencies_ms"])} | mean_by_tier(sample["timings"])
@@ -194,7 +202,8 @@ def _cell(operation: str, mode: str, clients: int, samples: Sequence[dict[str, A
 
 
 def _lifetime(mode: str, rounds: int, runs: Sequence[dict[str, Any]]) -> CopyLifetime:
-    latencies = {step: [run["latencies_ms"][step] for run in runs] for step in STEPS}
+    steps = runs[0]["latencies_ms"]
+    latencies = {step: [run["latencies_ms"][step] for run in runs] for step in steps}
     medians = {
         step: [statistics.median(each) for each in found if each]
         for step, found in latencies.items()

@@ -185,7 +185,7 @@ def test_the_document_has_the_terminals_milliseconds(
 ) -> None:
     """Each has its spread, and the client's own cost is related to a hit."""
     text = document(evaluation, "images", None)
-    assert "| 8.00 (7.75-8.25) | 16.00 (15.75-16.25) |" in text
+    assert "| 8.00 (7.75-8.25) | 16.0 (15.8-16.2) |" in text
     assert "| 1.00 (0.75-1.25) | 8.00 (7.75-8.25) | 4.00 (3.75-4.25) | 100% | 0% |" in text
     assert re.search(r"0\.070 ms .* 1% .*7\.00 ms", text)
     evaluate.show(Console(), evaluation)
@@ -209,8 +209,31 @@ def test_a_tier_dominates_only_beyond_the_spread(
     """The catalog has the largest mean share in both cases."""
     runs_ms = {"client": [8.0] * 3, "frontend": [6.0] * 3, "catalog": catalog_ms}
     cells = tuple(replace(each, runs_ms=runs_ms) for each in evaluation.cells)
-    (search, *_), _ = on_tiers(replace(evaluation, cells=cells)).values()
+    (search, *_), *_ = on_tiers(replace(evaluation, cells=cells)).values()
     assert (NO_LARGEST not in search) == is_clear
+
+
+def test_a_clear_difference_at_any_client_count_is_stated(evaluation: Evaluation) -> None:
+    """Only the middle count differs, from the other counts and from the store without a cache."""
+    cells = tuple(
+        Cell(name, mode, count, {"client": runs(4 if (mode, count) == (SERVER, 3) else 8, 1)}, 0, 0)
+        for name, mode, count in product(OPERATIONS, (SERVER, OFF), (1, 3, 9))
+    )
+    growth, caching = on_response_times(
+        replace(evaluation, clients=(1, 3, 9), cells=cells)
+    ).values()
+    assert FALLS in growth[0] and RISES in growth[0]
+    assert all(f"(50%) {LESS} with 3 clients" in each for each in caching)
+
+
+def test_the_total_overhead_is_an_invalidation_and_a_miss(evaluation: Evaluation) -> None:
+    """Each run contributes its own sum."""
+    lifetimes = tuple(
+        replace(each, runs_ms=each.runs_ms | {"invalidation": [0.5, 0.25, 0.75]})
+        for each in evaluation.lifetimes
+    )
+    (overhead, *_), _ = on_invalidation(replace(evaluation, lifetimes=lifetimes)).values()
+    assert "0.50 ms (0.25-0.75)" in overhead and "4.50 ms (4.25-5.00)" in overhead
 
 
 def test_a_report_without_plots_links_to_none(evaluation: Evaluation) -> None:

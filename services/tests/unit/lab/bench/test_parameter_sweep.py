@@ -79,6 +79,31 @@ def test_the_seeds_questions_are_answered_from_the_figures(result: ParameterSwee
     assert result.good
 
 
+def test_the_saving_is_stated_once_and_only_beyond_the_spread(result: ParameterSweepResult) -> None:
+    """At the higher p, the cache loses in each run, but the ranges overlap."""
+    times = {(0.0, "frontend"): (1, 2, 3), (0.0, "off"): (4, 5, 12)}
+    times |= {(0.8, "frontend"): (5, 11, 20), (0.8, "off"): (4, 10, 19)}
+    found = [MeasuredPoint(cache, p, [*map(report, each)]) for (p, cache), each in times.items()]
+    text = " ".join(answers(replace(result, points=found))[CACHING])
+    assert claims([text]) == [LESS]
+    assert not re.search(r"saves|-\d+%", text)
+
+
+@pytest.mark.slow
+def test_no_line_crosses_the_name_of_a_killed_replica(
+    result: ParameterSweepResult, monkeypatch
+) -> None:
+    """The names are outside the area in which lines and points are drawn."""
+    pyplot = pytest.importorskip("matplotlib.pyplot")
+    monkeypatch.setattr("emporium.lab.report.parameter_sweep.save", lambda found, _: found)
+    figure = draw(result, Path())["toys-kills.png"](pyplot)
+    figure.canvas.draw()
+    names = figure.findobj(lambda each: "order-2" in getattr(each, "get_text", str)())
+    boxes = [each.get_window_extent() for each in names if each.get_visible()]
+    pyplot.close(figure)
+    assert boxes and not any(box.overlaps(figure.axes[0].bbox) for box in boxes)
+
+
 def test_a_cache_may_cost_more_than_it_saves(result: ParameterSweepResult) -> None:
     """The answer says so."""
     plain = result.by_cache["off"]
