@@ -12,6 +12,7 @@ from emporium.admin.inspect.digests import Digest
 from emporium.admin.inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Line, Order
 from emporium.core.contracts.messages.events import RELEASED
+from emporium.core.ops.terminal import plural
 from emporium.lab.checkers.history import REFUSED, Operation
 
 SHOWN = 5
@@ -41,7 +42,7 @@ def one_order_per_request(orders: Iterable[Order]) -> Finding:
     """Check that no idempotency key has two orders, so that no client paid twice."""
     counts = Counter(order.request_id for order in orders)
     wrong = [f"request {name} has {count} orders" for name, count in counts.items() if count > 1]
-    return _finding("no duplicate order", wrong, f"{len(counts)} idempotency keys")
+    return _finding("no duplicate order", wrong, plural(len(counts), "idempotency key"))
 
 
 def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]) -> Finding:
@@ -91,7 +92,8 @@ def conserved(digests: Iterable[Digest], orders_at: Callable[[Digest], Iterable[
         ]
     if not count:
         wrong.append("no catalog replica reports its state")
-    return _finding("conservation", wrong, f"stock matches the orders on {count} replicas")
+    detail = f"stock matches the orders on {plural(count, 'catalog replica')}"
+    return _finding("conservation", wrong, detail)
 
 
 def _order_errors(digest: Digest, bought: Counter[str], sold: Counter[str]) -> list[str]:

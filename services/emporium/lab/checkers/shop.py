@@ -33,6 +33,7 @@ from emporium.core.contracts.messages.shop_requests import (
     SettleOrder,
 )
 from emporium.core.contracts.rules.extended import order_attributes
+from emporium.core.ops.terminal import plural
 from emporium.lab.checkers.conservation import SHOWN
 from emporium.lab.checkers.shop_history import (
     Call,
@@ -90,7 +91,7 @@ def check(
     if complete_after is not None and not problems:
         problems += history.unrequested(complete_after, restock, foreign)
     problems = problems or list(islice(history.linearize(start), SHOWN))
-    summary = f"{len(calls)} requests, {len(model.events) - start} events"
+    summary = f"{plural(len(calls), 'request')}, {plural(len(model.events) - start, 'event')}"
     detail = "\n".join(problems[:SHOWN]) or summary
     return Finding(NAME, passed=not problems, detail=detail)
 

@@ -17,6 +17,12 @@ from emporium.lab.checkers.order_operations import RETRY
 NAME: Final = "no stray order"
 
 
+def terms_of(order: Order) -> tuple[str, int]:
+    """The item and the quantity of an order's first line."""
+    first = order.lines[0] if order.lines else order
+    return first.item, first.quantity
+
+
 @dataclass(slots=True)
 class OrderAttempts:
     """What a client has tried to order, in quantities that other clients do not use."""
@@ -28,18 +34,18 @@ class OrderAttempts:
 
     def may_have_caused(self, order: Order) -> bool:
         """Whether the order has the key or the terms of an attempt."""
-        return order.request_id in self.failed_keys or (order.item, order.quantity) in self.terms
+        return order.request_id in self.failed_keys or terms_of(order) in self.terms
 
     def check(self, unacknowledged: Iterable[Order]) -> Finding:
         """Check that the attempts caused none of these orders, apart from one for each request
         whose outcome is unknown."""
         allowed, wrong = Counter(self.undecided), []
         for order in filter(self.may_have_caused, unacknowledged):
-            terms = (order.item, order.quantity)
+            terms = terms_of(order)
             if allowed[terms] and order.request_id not in self.failed_keys:
                 allowed[terms] -= 1
             else:
-                wrong.append(f"order {order.number} for {order.quantity} of item {order.item}")
+                wrong.append(f"order {order.number} for {terms[1]} of item {terms[0]}")
         return Finding(NAME, not wrong, "; ".join(wrong[:SHOWN]))
 
 

@@ -6,7 +6,8 @@ actions. If that proof is missing, the verdict is "not shown" instead of "passed
 """
 
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import product
 from pathlib import Path
 
 from emporium.admin.inspect.findings import Finding
@@ -17,6 +18,7 @@ from emporium.lab.checkers.stray_orders import OrderAttempts
 from emporium.lab.cluster.port import Cluster, DeadlinePassedError, MemberStatus
 from emporium.lab.faults.runner import Deadlines, FaultRunner, Outage
 from emporium.lab.report.results import ScenarioResult
+from emporium.lab.scenarios.items import OWN_QUANTITIES
 from emporium.lab.scenarios.run_timeline import RunTimeline
 from emporium.lab.scenarios.transcript import Transcript
 from emporium.lab.workload.customers import edition_of
@@ -44,6 +46,14 @@ class Options:
     volumes: bool = True  # whether a killed replica keeps its data
     new_store: bool = False  # nobody has changed its books, so wrong books are a failure
     shared: bool = False  # other clients may use the store meanwhile
+
+
+@dataclass(slots=True)
+class OwnBooks:
+    """The items that a run buys instead of a shared bookstore's books, by the book's number."""
+
+    needed: bool = False  # other clients have used the order routes
+    items: dict[str, str] = field(default_factory=dict)
 
 
 class NotPossibleError(Exception):
@@ -90,6 +100,8 @@ class ScenarioContext(FaultRunner):
         self.served_without_order: list[str] = []
         # By process, when the scenario began: the requests that could have created an order.
         self.order_requests_before: dict[tuple[str, str], int] = {}
+        self.processes_before: dict[str, str] = {}  # by the name of each replica
+        self.books = OwnBooks()  # a run replaces it with one that its scenarios share
         # The status of each killed replica before the kill, by name.
         self.memory = {} if memory is None else memory
 
@@ -102,6 +114,12 @@ class ScenarioContext(FaultRunner):
         to have ordered or changed one of the items `untouched`, a failure counts as skipped."""
         self.result.checks.append(Finding(name, bool(passed), detail))
         self.assumed_untouched[name] = untouched
+
+    def check_cases(self, finding: Finding, cases: object) -> None:
+        """Add a check of some `cases`, such as the orders. If there were none, its success proves
+        nothing, and is omitted."""
+        if cases or not finding.passed:
+            self.result.checks.append(finding)
 
     def evidence(self, name: str, shown: object, detail: str = "") -> None:
         """Add proof that the fault happened; without it the scenario is "not shown"."""
@@ -139,10 +157,15 @@ class ScenarioContext(FaultRunner):
         use carts, holds and cancellations, where the store lets them. Raises StoreError."""
         frontends = self.cluster.frontends()
         sells = bool(shop_of(edition_of(frontends)).side)
+        settings = self.options.load
+        if self.options.shared:
+            settings = replace(settings, quantities=(OWN_QUANTITIES[0], OWN_QUANTITIES[-1]))
+            items = (*settings.items, settings.scarce_item)
+            self.attempts.terms.update(product(items, OWN_QUANTITIES))
         self.load = Load(
             frontends,
             self.recorder,
-            self.options.load,
+            settings,
             sells=sells,
             operator_token=self.cluster.operator_token,
         )

@@ -1,4 +1,4 @@
-"""Scenarios 5-8 and 50, from the bookstores: kill a catalog replica with SIGKILL, and restart it.
+"""Scenarios 5-8, 48 and 50, from the bookstores: kill a replica with SIGKILL, and restart it.
 
 Each replica records its operations in an activity log. The scenarios compare these logs with golden
 logs, which are files of the expected lines (see `golden.py`).
@@ -6,46 +6,51 @@ logs, which are files of the expected lines (see `golden.py`).
 
 from emporium.client.catalog import stock_of
 from emporium.client.http_client import Recorded
+from emporium.core.contracts.roles import GROUPS
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.cluster.port import MemberStatus
+from emporium.lab.faults import kinds
 from emporium.lab.faults.runner import DETECTED
-from emporium.lab.scenarios import golden, log_marks
+from emporium.lab.scenarios import golden, log_marks, own_items
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
 from emporium.lab.scenarios.timed_faults import longest_gap_s
 from emporium.lab.scenarios.transcript import ELECTION, FRONTEND, SHOWN
 
 BOOK = "4"
+SPARE_BOOK = "3"  # no other scenario buys it
 COPIES = 3
 FAILBACK_S = 60.0
 """How long to wait for a failback. It is long, because the preferred replica waits longer to take
 over each time it has lost leadership."""
 
 
-def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golden.Marks) -> None:
-    """Try three purchases of book 4, whose stock is `before`, and check the resulting stock. If
+def _buy_copies(
+    context: ScenarioContext, book: str, before: int, number: int, marks: golden.Marks
+) -> None:
+    """Try three purchases of a book, whose stock is `before`, and check the resulting stock. If
     there was enough stock, also compare the activity logs with the golden logs of scenario
     `number`."""
     store = context.store()
-    results = [store.buy_book(BOOK) for _ in range(COPIES)]
+    results = [store.buy_book(book) for _ in range(COPIES)]
     expected = min(before, COPIES)
     bought = sum(isinstance(result, Recorded) for result in results)
     context.check(
         f"{expected} of {COPIES} purchases succeed",
         bought == expected,
         f"stock was {before}",
-        untouched=[BOOK],
+        untouched=[book],
     )
     if expected == COPIES:
         golden.compare(context, number, marks, words={})
-    after = stock_of(store.lookup_book(BOOK))
+    after = stock_of(store.lookup_book(book))
     context.check(
         "a lookup shows the sales",
         after == before - bought,
         f"{before} → {after}",
-        untouched=[BOOK],
+        untouched=[book],
     )
-    check_stock_everywhere(context, store, BOOK, after)
+    check_stock_everywhere(context, store, book, after)
     store.close()
 
 
@@ -66,7 +71,7 @@ def _kill(context: ScenarioContext, victim: MemberStatus) -> None:
 def _check_detected(context: ScenarioContext, victim: MemberStatus) -> None:
     name = f"the frontend detects the crash of {victim.name}"
     context.transcript.expect_event(name, FRONTEND, f"message=silent of={victim.name} ")
-    context.transcript.show_events("catalog", ELECTION)
+    context.transcript.show_events(victim.role, ELECTION)
 
 
 def check_no_handover(context: ScenarioContext, leader: MemberStatus) -> None:
@@ -79,13 +84,14 @@ def check_no_handover(context: ScenarioContext, leader: MemberStatus) -> None:
 def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     """Kill one catalog replica. Check that purchases and lookups still work, and that the other
     replicas' activity logs match the golden logs of scenario `number`."""
+    book = own_items.book(context, BOOK)
     context.wait_equal("catalog")
-    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
+    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(book))
     marks = golden.without(golden.mark(context), victim.name)
     killed = now_ns()
     _kill(context, victim)
     context.memory[victim.name] = victim
-    _buy_copies(context, stock, number, marks)
+    _buy_copies(context, book, stock, number, marks)
     context.result.figures["longest_gap_s"] = longest_gap_s(context.recorder.operations(), killed)
     _check_detected(context, victim)
 
@@ -106,7 +112,8 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     the replica by itself. In that case it may have missed fewer sales, and may have logged them
     before `golden.mark` sets the starting point of the comparison.
     """
-    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(BOOK))
+    book = context.books.items.get(BOOK, BOOK)
+    stock = stock_of(context.store(logged=False, recorded=False).lookup_book(book))
     marks = golden.mark(context, before.name)
     started = context.cluster.start(before.name)
     context.transcript.say(f"{before.name} starts again.")
@@ -114,7 +121,7 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     context.new_process(before, after)
     context.wait_healthy()
     store = context.store()
-    check_stock_everywhere(context, store, BOOK, stock)
+    check_stock_everywhere(context, store, book, stock)
     if started:
         golden.compare(context, number, marks, words={"STOCK": str(stock)})
     else:
@@ -185,6 +192,34 @@ def backup_recovers(context: ScenarioContext) -> None:
     _recover(context, victim, 8)
 
 
+def order_replica_crashes(context: ScenarioContext) -> None:
+    """Kill the order and catalog leaders together; the other replicas sell, and both resync."""
+    transcript, book = context.transcript, own_items.book(context, SPARE_BOOK)
+    victims = [context.settled_primary(role) for role in GROUPS]
+    transcript.watch()
+    first = len(context.log.lines())
+    with context.outage(kinds.kill(context.cluster), *victims) as outage, context.store() as store:
+        transcript.say(f"{' and '.join(outage.names)} are killed.")
+        context.all_gone(victims)
+        bought = sum(isinstance(store.buy_book(book), Recorded) for _ in range(COPIES))
+        context.check(f"all {COPIES} purchases succeed", bought == COPIES, untouched=[book])
+        transcript.add("Log of the clients", context.log.lines()[first:])
+        context.expect_failover(outage)
+        for victim in victims:
+            _check_detected(context, victim)
+            check_no_handover(context, victim)
+        for role in GROUPS:
+            for name in (each.name for each in context.replicas(role)):
+                if name not in outage.names:
+                    transcript.add(f"Activity log of {name}", transcript.activity(name, book))
+    transcript.say("Both start again, and resynchronize.")
+    context.all_restarted(outage)
+    for name in outage.names:
+        transcript.show_restart(name)
+    with context.store(logged=False) as store:
+        check_stock_everywhere(context, store, book, 0)
+
+
 def restart_sole_catalog(context: ScenarioContext) -> None:
     """Kill the only catalog replica, check that the frontend notices, and restart the replica."""
     victim = context.primary("catalog")
@@ -197,16 +232,16 @@ def restart_sole_catalog(context: ScenarioContext) -> None:
 
 def sole_catalog_restarts(context: ScenarioContext) -> None:
     """Kill the only catalog replica; the crash is detected, and the replica recovers its stock."""
-    first = len(context.log.lines())
+    book, first = own_items.book(context, BOOK), len(context.log.lines())
     with context.store() as store:
-        bought = store.buy_book(BOOK)
-        context.check("a purchase succeeds", isinstance(bought, Recorded), untouched=[BOOK])
-        before = stock_of(store.lookup_book(BOOK))
+        bought = store.buy_book(book)
+        context.check("a purchase succeeds", isinstance(bought, Recorded), untouched=[book])
+        before = stock_of(store.lookup_book(book))
         context.transcript.add("Log of the clients", context.log.lines()[first:])
         restart_sole_catalog(context)
         first = len(context.log.lines())
-        after = stock_of(store.lookup_book(BOOK))
-        context.check("the stock is kept", after == before, f"{before} → {after}", untouched=[BOOK])
-        bought = store.buy_book(BOOK)
-        context.check("purchases resume", isinstance(bought, Recorded), untouched=[BOOK])
+        after = stock_of(store.lookup_book(book))
+        context.check("the stock is kept", after == before, f"{before} → {after}", untouched=[book])
+        bought = store.buy_book(book)
+        context.check("purchases resume", isinstance(bought, Recorded), untouched=[book])
     context.transcript.add("Log of the clients", context.log.lines()[first:])

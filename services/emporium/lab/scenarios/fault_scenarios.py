@@ -13,6 +13,7 @@ from emporium.lab.checkers.order_operations import operation
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.items import OWN_QUANTITIES
 from emporium.lab.scenarios.post_run_checks import has_carts
 from emporium.lab.workload.store import Store
 
@@ -88,11 +89,11 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
 def retry_storm(context: ScenarioContext) -> None:
     """Send one idempotency key from many clients; exactly one order is created."""
     items = context.options.load.items
-    request_id, item = new_request_id(), items[0]
+    request_id, item, quantity = new_request_id(), items[0], OWN_QUANTITIES[0]
     gate = threading.Barrier(STORM_CLIENTS)
     results: list[PurchaseOutcome] = []
     cart: dict[str, Any] = {
-        "lines": [(each, 1) for each in items[:2]],
+        "lines": [(each, quantity) for each in items[:2]],
         "customer": "storm",
         "hold_seconds": None,
     }
@@ -107,7 +108,7 @@ def retry_storm(context: ScenarioContext) -> None:
             recorder=context.recorder,
         )
         gate.wait(10)
-        results.extend(store.buy(item, 1, BUY, request_id) for _ in range(STORM_CALLS))
+        results.extend(store.buy(item, quantity, BUY, request_id) for _ in range(STORM_CALLS))
         if cart_key:
             gate.wait(context.options.load_s)
             invoked = now_ns()

@@ -23,10 +23,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from importlib import resources
 
+from emporium.core.ops.terminal import plural
 from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.lab.scenarios import books, log_marks, other_clients
 from emporium.lab.scenarios.context import ScenarioContext
 
+NAME = "golden logs"
 CLIENT, CACHE = "client", "cache"
 CATALOG_EACH, CATALOG_ALL, ORDER_ALL = "catalog each", "catalog all", "order all"
 CATALOG_RETURNED = "catalog returned"  # the updates that a restarted replica logs
@@ -172,6 +174,10 @@ def compare(
     """Check that the logs match the golden file, allowing followers time to catch up. `words` maps
     placeholders in the file to values from this run. Passing `words`, even if empty, also allows
     duplicate lines from retried requests, which the crash scenarios need."""
+    if context.books.items:
+        _add_to_transcript(context, marks)
+        context.result.skipped[NAME] = "other clients place orders, so the test buys its own items"
+        return
     expected = _expected(number, context, marks, variant, racing=racing)
     for name, value in (words or {}).items():
         expected = {k: [line.replace(name, value) for line in v] for k, v in expected.items()}
@@ -199,10 +205,10 @@ def compare(
         context.cluster.wait_until(is_decided, context.options.settle_s, "the logs are complete")
     _add_to_transcript(context, marks)
     if disturbed:
-        context.result.skipped["golden logs"] = "other clients' requests are in the activity logs"
+        context.result.skipped[NAME] = "other clients' requests are in the activity logs"
         return
     for name, lines in sorted(expected.items()):
         wrong = difference(name, lines)
-        context.check(
-            f"golden log: {name}", not wrong, wrong or f"{len(lines)} lines", untouched=books.ALL
-        )
+        if wrong or lines:
+            detail = wrong or plural(len(lines), "line")
+            context.check(f"golden log: {name}", not wrong, detail, untouched=books.ALL)

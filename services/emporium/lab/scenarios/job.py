@@ -41,6 +41,8 @@ MALFORMED: Final = 2
 _ON_REQUEST: Final = {
     "scaled": "changes the replica counts, so it runs only by name",
     "rolling-deletion": "takes minutes, so it runs only by name",
+    "order-crash": "repeats both-primaries through the bookstore's routes, so it runs only by name",
+    "missing-files": "requires a store that has never restarted, so it runs only by name",
 }
 """The scenarios that a job without names and without a fault agent skips, with the reason."""
 

@@ -38,16 +38,18 @@ class Traffic(NamedTuple):
         return self.requests > earlier.requests or self.rows > earlier.rows
 
 
-def requests(context: ScenarioContext, prefixes: tuple[str, ...] = ("",)) -> int:
-    """The number of requests that the frontends have served on the routes with these prefixes; 0
-    unless the store is shared."""
+def requests(
+    context: ScenarioContext, prefixes: tuple[str, ...] = ("",), but: tuple[str, ...] = ()
+) -> int:
+    """The number of requests that the frontends have served on the routes with these prefixes,
+    `but` not with those; 0 unless the store is shared."""
     if not context.options.shared:
         return 0
     return sum(
         count
         for frontend in context.replicas("frontend")
         for route, count in context.cluster.request_counts(frontend.name).items()
-        if route.startswith(prefixes) and not route.startswith(_MONITORING)
+        if route.startswith(prefixes) and not route.startswith((_MONITORING, *but))
     )
 
 
@@ -73,6 +75,12 @@ def most_orders(context: ScenarioContext) -> int | None:
     served = sum(max(0, count - before.get(process, 0)) for process, count in now.items())
     own = len(context.served_without_order) + requests_without_order(context.recorder.operations())
     return served - own
+
+
+def notice_orders(context: ScenarioContext) -> None:
+    """Record whether others have used the order routes, in a scenario that has not used them."""
+    if context.options.shared and most_orders(context):
+        context.books.needed = True
 
 
 def traffic(context: ScenarioContext) -> Traffic:

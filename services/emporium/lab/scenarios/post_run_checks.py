@@ -3,6 +3,7 @@ stopped. Other clients may still be using the store."""
 
 import contextlib
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 
 from emporium.admin.inspect.digests import AutomaticRestock, Digest
@@ -10,7 +11,7 @@ from emporium.admin.inspect.findings import Finding
 from emporium.client.http_client import Client
 from emporium.client.orders import READ, RESTOCK, Order
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
-from emporium.lab.checkers import conservation, linearizability
+from emporium.lab.checkers import conservation, linearizability, stray_orders
 from emporium.lab.checkers.history import OK, Operation
 from emporium.lab.checkers.order_operations import Tally
 from emporium.lab.checkers.shop_feed import plain_part
@@ -31,6 +32,7 @@ REQUESTED = "no more orders than requests"
 def stock_before(context: ScenarioContext, audit: StoreAudit) -> Digest:
     """The catalog's state before a scenario starts. Raises FaultInjectionError."""
     replicas_equal(context)  # only waits; the check follows the scenario
+    context.processes_before = {each.name: each.process for each in context.cluster.replicas()}
     if has_carts(context):
         with context.operator() as store:
             audit.feed.begin(store)
@@ -48,7 +50,9 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
     `context`. `before` comes from `stock_before`."""
     history = context.recorder.operations()
     context.result.checks.append(replicas_equal(context))
-    # This precedes the listing of the orders, which would count as order requests.
+    # These precede the listing of the orders, which would count as order requests.
+    if all(each.kind == READ for each in history):
+        other_clients.notice_orders(context)
     surplus = _orders_without_request(context, before) if context.options.shared else 0
     carts = has_carts(context) or any("lines" in each.request for each in history)
     with context.operator() as store:
@@ -71,13 +75,26 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
         if unknown and surplus:
             context.check(REQUESTED, passed=False, detail=f"{surplus} too many")
             return
-        if surplus is not None:
-            context.check(REQUESTED, passed=True)
-        elif foreign:
-            context.result.skipped[REQUESTED] = (
-                "a frontend's restart has reset its request counters"
-            )
-        other_clients.skip_disturbed_checks(context, written, ordered)
+        context.books.needed |= bool(foreign)
+        _judge_unknown_orders(context, new, foreign, counted=surplus is not None)
+        other_clients.skip_disturbed_checks(
+            context, written - {*context.books.items.values()}, ordered
+        )
+
+
+def _judge_unknown_orders(
+    context: ScenarioContext, new: Sequence[Order], foreign: Sequence[Order], *, counted: bool
+) -> None:
+    """Report the count of order requests, which has found no surplus. It includes reads and
+    rejections, so it cannot prove that an order like one of the scenario's own is no duplicate."""
+    own = {
+        (each.item, each.quantity) for each in context.recorder.operations() if each.acknowledged
+    }
+    if alike := [each.number for each in foreign if stray_orders.terms_of(each) in own]:
+        why = f"order {alike[0]} equals a purchase of this test, but may be another client's"
+        context.result.skipped[REQUESTED] = why
+    elif counted:
+        context.check_cases(Finding(REQUESTED, passed=True, detail=""), new)
 
 
 def _orders_without_request(context: ScenarioContext, before: Digest) -> int | None:
@@ -106,13 +123,16 @@ def _check_ledger(
     if context.options.shared:
         restocked = {item for item, counts in catalog.inventory.items() if counts["restocked"]}
         reduced = audit.feed.edited if has_feed else restocked
-    context.result.checks += [
+    for finding in (
         conservation.conserved(digests, orders_at),
         conservation.nothing_oversold(digests, orders_at(catalog), reduced),
         conservation.numbers_without_gap(orders, max(each.length for each in digests)),
         conservation.one_order_per_request(orders),
-        conservation.acknowledged_are_there(orders, context.recorder.operations()),
-    ]
+    ):
+        context.check_cases(finding, orders)
+    history = context.recorder.operations()
+    acknowledged = [each for each in history if each.acknowledged]
+    context.check_cases(conservation.acknowledged_are_there(orders, history), acknowledged)
 
 
 def _check_history(
@@ -146,7 +166,9 @@ def _check_history(
     if finding.passed and has_feed:
         complete = audit.feed.check(store, history, reading.orders, catalog.restock, shared)
         finding = Finding(finding.name, complete.passed, complete.detail)
-    context.result.checks.append(finding)
+    if finding.passed and not any(each.kind == READ for each in history):
+        finding = replace(finding, name="orders linearizable")
+    context.check_cases(finding, history)
 
 
 def _restocked_by_others(history: Sequence[Operation], before: Digest, after: Digest) -> set[str]:

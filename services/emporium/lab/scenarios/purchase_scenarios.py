@@ -11,7 +11,7 @@ from emporium.client.http_client import Recorded, Refused, StoreError
 from emporium.client.outcomes import PurchaseOutcome
 from emporium.core.contracts.roles import GROUPS
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
-from emporium.lab.scenarios import books, golden, other_clients
+from emporium.lab.scenarios import books, golden, other_clients, own_items
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.workload.store import Store
 
@@ -101,33 +101,33 @@ def lookup_twice(context: ScenarioContext) -> None:
 
 def buy_until_gone(context: ScenarioContext) -> None:
     """Buy a book until it sells out; the replicas and any cache agree."""
-    marks = begin(context)
+    marks, book = begin(context), own_items.book(context, "1")
     store = context.store()
-    results = [store.buy_book("1") for _ in range(4)]
+    results = [store.buy_book(book) for _ in range(4)]
     context.check(
         "three purchases succeed, the fourth fails",
         all(isinstance(result, Recorded) for result in results[:3])
         and isinstance(results[3], Refused),
         _kinds(results),
-        untouched=["1"],
+        untouched=[book],
     )
     golden.compare(context, 3, marks)
-    seen = [store.lookup_book("1").stock for _ in range(3)]
-    context.check("the cache shows the sale", seen == [0, 0, 0], f"{seen}", untouched=["1"])
-    check_stock_everywhere(context, store, "1", 0)
+    seen = [store.lookup_book(book).stock for _ in range(3)]
+    context.check("lookups show the sales", seen == [0, 0, 0], f"stock {seen}", untouched=[book])
+    check_stock_everywhere(context, store, book, 0)
     check_even_load(context)
 
 
 def race_for_the_last(context: ScenarioContext) -> None:
     """Race four clients for three units; exactly three succeed."""
-    marks = begin(context)
+    marks, book = begin(context), own_items.book(context, "2")
     gate = threading.Barrier(4)
     results: list[PurchaseOutcome] = []
 
     def client(number: int) -> None:
         store = context.store(f"Client{number}")
         gate.wait(10)
-        results.append(store.buy_book("2"))
+        results.append(store.buy_book(book))
         store.close()
 
     threads = [threading.Thread(target=client, args=(number,)) for number in range(1, 5)]
@@ -138,10 +138,10 @@ def race_for_the_last(context: ScenarioContext) -> None:
     won = sum(isinstance(result, Recorded) for result in results)
     lost = sum(isinstance(result, Refused) for result in results)
     context.check(
-        "three clients win, one loses", (won, lost) == (3, 1), _kinds(results), untouched=["2"]
+        "three clients win, one loses", (won, lost) == (3, 1), _kinds(results), untouched=[book]
     )
     golden.compare(context, 4, marks, racing=True)
-    check_stock_everywhere(context, context.store(logged=False), "2", 0)
+    check_stock_everywhere(context, context.store(logged=False), book, 0)
 
 
 def _kinds(results: list[PurchaseOutcome]) -> str:
@@ -192,8 +192,10 @@ def check_even_load(context: ScenarioContext) -> None:
     the reads of a shared store's other clients. If they disturb several rounds, only a live replica
     without any read, or a dead replica with one, is a failure.
     """
-    store = context.store(logged=False, recorded=False)
     replicas = context.replicas("catalog")
+    if len(replicas) == 1:
+        return
+    store = context.store(logged=False, recorded=False)
     word = ""
     counts: dict[str, int] = {}
     disturbed: list[dict[str, int]] = []  # the counts of uneven rounds beside other clients

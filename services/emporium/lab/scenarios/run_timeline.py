@@ -51,7 +51,7 @@ class RunTimeline:
 
     def __init__(self, cluster: Cluster) -> None:
         """Start the timeline at the current time."""
-        self._source = cluster
+        self.source = cluster
         self._wall_ms = time.time() * 1000 - time.monotonic() * 1000
         self._began = self._now()
         self._events: dict[tuple[int, str, str], dict[str, Any]] = {}
@@ -78,7 +78,7 @@ class RunTimeline:
     def look(self) -> None:
         """Add the leader and health changes of the last ten minutes, from the first frontend that
         responds."""
-        for url in self._source.frontends():
+        for url in self.source.frontends():
             with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
                 answer = direct_request("GET", f"{url}/v1/cluster/history", timeout=HISTORY_S)
                 for change in answer.json()["changes"]:
@@ -102,7 +102,7 @@ class RunTimeline:
     def _processes(self) -> list[str]:
         """The names of all processes. If the platform is unreachable, take them from the events."""
         with contextlib.suppress(OSError, FaultInjectionError):
-            return [replica.name for replica in self._source.replicas()]
+            return [replica.name for replica in self.source.replicas()]
         return sorted({name for _, name, _ in self._events if "-" in name})
 
     def to_plain(self, operations: Sequence[Operation]) -> dict[str, Any]:

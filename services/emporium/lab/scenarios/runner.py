@@ -38,7 +38,7 @@ from emporium.lab.scenarios import (
     pod_deletion_scenarios,
     purchase_scenarios,
 )
-from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
+from emporium.lab.scenarios.context import NotPossibleError, Options, OwnBooks, ScenarioContext
 from emporium.lab.scenarios.market import tests as market_tests
 from emporium.lab.scenarios.needs import Feature, Needs, StoreProfile
 from emporium.lab.scenarios.post_run_checks import (
@@ -161,6 +161,12 @@ FLASH_SALE = Scenario(
 )
 
 DESIGN_TESTS = (
+    _course(
+        48,
+        "order-crash",
+        crash_scenarios.order_replica_crashes,
+        Needs((KILL,), GROUPS, volumes=True, unsold=(crash_scenarios.SPARE_BOOK,)),
+    ),
     _course(
         50,
         "catalog-restart",
@@ -307,13 +313,14 @@ def run(
     if runs:
         with Store(cluster.frontends(), token=cluster.operator_token()) as operator:
             options = dataclasses.replace(options, load=own_items.provide(operator, options.load))
-    audit, memory = StoreAudit(), dict[str, MemberStatus]()
+    audit, memory, own_books = StoreAudit(), dict[str, MemberStatus](), OwnBooks()
     while runs:
         scenario = runs.pop(0)
         progress(f"{scenario.number:2} {scenario.name}: {scenario.summary}")
         result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
         own = scenario.options(options)
         context = ScenarioContext(cluster, own, result, output_dir, progress, memory)
+        context.books = own_books
         began = play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
         progress(_line(result))

@@ -7,7 +7,7 @@ at that replica's own position of the ledger.
 
 import contextlib
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from emporium.admin.inspect.digests import Digest
@@ -16,6 +16,7 @@ from emporium.client.http_client import Client
 from emporium.client.orders import Order
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ledger.compared_summaries import ComparedSummaries
+from emporium.core.ops.terminal import plural
 from emporium.lab.checkers.conservation import SHOWN
 from emporium.lab.checkers.orders import terms
 from emporium.lab.checkers.shop_feed import ShopFeed
@@ -80,7 +81,8 @@ class StoreAudit:
             for n, was in self._known.items()
             if terms(now.get(n)) != terms(was)
         ]
-        context.check("orders never change", not lost, "; ".join(lost[:SHOWN]))
+        detail = "; ".join(lost[:SHOWN]) or plural(len(self._known), "earlier order")
+        context.check_cases(Finding("orders never change", not lost, detail), self._known)
         self._known = now
 
     def _check_sample(
@@ -97,8 +99,9 @@ class StoreAudit:
             or terms(read) != terms(listed)
             or read.state not in (listed.state, *self.feed.states_since_end(listed.number))
         ]
-        detail = "; ".join(differs[:SHOWN])
-        context.check("each order can be read by its number", not differs, detail)
+        detail = "; ".join(differs[:SHOWN]) or f"a sample of {len(sample)}"
+        finding = Finding("each order can be read by its number", not differs, detail)
+        context.check_cases(finding, sample)
 
 
 def _running(context: ScenarioContext, role: str) -> list[str]:
@@ -167,4 +170,20 @@ def replicas_equal(context: ScenarioContext) -> Finding:
     with contextlib.suppress(DeadlinePassedError):
         context.cluster.wait_until(is_decided, context.options.settle_s, "the replicas converge")
     wrong = "; ".join(problems()[:SHOWN])
-    return Finding("replicas equal", not wrong, wrong or f"{len(reached)} replicas")
+    return Finding("replicas equal", not wrong, wrong or _compared(context, reached))
+
+
+def _compared(context: ScenarioContext, names: Collection[str]) -> str:
+    """Describe the compared replicas. A platform may have restarted one that a scenario killed."""
+    replicas = [each for role in GROUPS for each in context.replicas(role)]
+    before = context.processes_before
+    groups = {
+        "down": [each.name for each in replicas if each.name not in names],
+        "restarted": [
+            each.name
+            for each in replicas
+            if each.name in names and before.get(each.name, each.process) != each.process
+        ],
+    }
+    notes = [f"{word}: {', '.join(found)}" for word, found in groups.items() if found]
+    return "; ".join([f"{len(names)} running catalog and order replicas", *notes])

@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import json
+import re
 import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -23,6 +24,7 @@ from emporium.lab.report.results import PASSED
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.needs import Needs
+from emporium.lab.scenarios.purchase_scenarios import BALANCED
 from tests.support.other_clients import other_clients
 from tests.support.repository import ROOT
 
@@ -36,18 +38,26 @@ def store_of(design: str, output: Path):
     return design_store(argparse.Namespace(like=design, cache=None, mode={}), output)
 
 
-def buyer_of_another_item(cluster):
-    """A client that only places orders, for an item that no test uses."""
+def shopper_of_another_item(cluster):
+    """A client that looks up and buys an item that no test uses, and reads its orders. Those reads
+    count as requests on the order routes."""
     with Client(cluster.frontends(), token=cluster.operator_token()) as operator:
         operator.create_item("other", price=5, stock=100_000, topic="other")
-    return other_clients(cluster, ["other"], lambda client, item, _: client.buy(item), 0.05)
+
+    def shop(client, item, _number):
+        client.order(client.buy(item).number)
+        for _ in range(5):
+            client.lookup(item)
+
+    return other_clients(cluster, ["other"], shop)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.name)
 def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
     """Each test shows requests, and the report has no operator token."""
-    outcome = design.steps[0].run(design.name, tmp_path, Console(), ThisMachine())
+    (step,) = (each for each in design.steps if each.title == "Tests")
+    outcome = step.run(design.name, tmp_path, Console(), ThisMachine())
     assert outcome.passed, outcome.checks
     text = (tmp_path / design.name / "scenarios/scenarios.json").read_text("utf-8")
     for result in json.loads(text)["results"]:
@@ -91,7 +101,7 @@ def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monk
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "others", [contextlib.nullcontext, buyer_of_another_item], ids=["idle", "busy"]
+    "others", [contextlib.nullcontext, shopper_of_another_item], ids=["idle", "busy"]
 )
 @pytest.mark.parametrize(
     ("bug", "design", "test", "symptom"),
@@ -99,10 +109,14 @@ def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monk
         ("sells_as_buys", "stock-bazaar", "trade", "a sale increases the stock"),
         ("lenient_quantity", "toy-store", "invalid-input", "a negative quantity is rejected"),
         ("duplicate_order", "toy-store", "trade", "no stray order"),
-        ("duplicate_order", "bookstore", "catalog-restart", "no more orders than requests"),
+        ("one_duplicate", "bookstore", "catalog-restart", "no more orders|no stray order"),
+        ("one_duplicate", "bookstore", "buy", "no more orders|no stray order"),
+        ("one_duplicate", "bookstore", "retry-storm", "no stray order"),
+        ("forgetful_cache", "stock-bazaar", "invalidation", "the other item stays cached"),
         ("ignored_invalidation", "toy-store", "invalidation", "the route invalidates its item"),
         ("stale_cache", "stock-bazaar", "invalidation", "the order invalidates its item"),
         ("stale_cache", "toy-store", "restock", "the restock invalidates the toy"),
+        ("no_orders_file", "raft-toy-store", "missing-files", "order-0 writes orders.csv"),
         ("no_restock", "toy-store", "restock", "the toy can be bought again"),
         ("fifo_cache", "raft-toy-store", "lru-eviction", "the oldest toy stays"),
         ("no_catch_up", "stock-bazaar", "catch-up", "order-0"),
@@ -123,14 +137,41 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
     monkeypatch.setenv("DESIGN_BUG", bug)
     monkeypatch.setenv("STORE_STARTED", str(started))
     monkeypatch.setattr(Needs, "unmet", lambda *_: "")  # a bug may show in the store's status
-    options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15)
+    options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15, purchases=60)
     with store_of(design, tmp_path) as cluster, others(cluster):
         started.touch()
         (result,) = runner.run(cluster, [test], tmp_path, print, options).results
     findings = result.checks + result.evidence
     failed = [f"{each.name}: {each.detail}" for each in findings if not each.passed]
     assert result.verdict != PASSED
-    assert any(symptom in each for each in (*failed, result.error)), (failed, result.error)
+    assert any(re.search(symptom, each) for each in (*failed, result.error)), (failed, result.error)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("design", "tests", "skipped"),
+    [
+        ("stock-bazaar", "53", set()),
+        ("raft-toy-store", "53 55", {"the cache holds 5 toys"}),
+        ("replicated-bookstore", "3-6 13 48", {"golden logs", BALANCED}),
+    ],
+)
+def test_a_healthy_store_is_judged_beside_a_shopper(design, tests, skipped, tmp_path) -> None:
+    """Only the checks that the shopper really disturbs are skipped."""
+    options = Options(shared=True, purchases=60)
+    with store_of(design, tmp_path) as cluster, shopper_of_another_item(cluster):
+        report = runner.run(cluster, tests.split(), tmp_path, print, options)
+    assert report.passed, report.to_text()
+    assert {name for each in report.results for name in each.skipped} <= skipped
+
+
+@pytest.mark.long
+def test_an_idle_shared_bookstore_sells_its_own_books(tmp_path: Path) -> None:
+    """The tests' own requests are not mistaken for those of other clients."""
+    with store_of("bookstore", tmp_path) as cluster:
+        report = runner.run(cluster, ["1-4"], tmp_path, print, Options(shared=True))
+    assert report.passed, report.to_text()
+    assert not any(each.skipped for each in report.results)
 
 
 @pytest.mark.long

@@ -61,15 +61,17 @@ def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
         pytest.param("bookstore", [1, 2, 3, 4, 11, 13, 50], marks=pytest.mark.slow),
         pytest.param(
             "replicated-bookstore",
-            [*range(1, 10), *range(11, 17), 18, 19, 41, 42],
+            [*range(1, 10), *range(11, 17), 18, 19, 41, 42, 48],
             marks=pytest.mark.long,
         ),
         *(
-            pytest.param(design, [9, 11, 13, 14, 18, 41, 51, 52, 53, *own], marks=pytest.mark.long)
+            pytest.param(
+                design, sorted([9, 11, 13, 14, 18, 41, 51, 52, 53, *own]), marks=pytest.mark.long
+            )
             for design, own in {
                 "stock-bazaar": [56, 57],
                 "toy-store": [54, 56, 57, 58],
-                "raft-toy-store": [54, 55, 56, 57, 59, 60],
+                "raft-toy-store": [49, 54, 55, 56, 57, 59, 60],
             }.items()
         ),
     ],

@@ -6,8 +6,10 @@ from pathlib import Path
 
 import msgspec
 
+from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.leases.holder import LeaseHolder
 from emporium.core.net.faults import FaultTable
+from emporium.core.node.table_writer import OrdersFile
 from emporium.core.replication.election.policies.leader import PickedLeader
 from emporium.core.replication.log.follower import Follower
 from emporium.core.replication.log.log_writer import LogWriter
@@ -50,6 +52,21 @@ def duplicate_order():
     purchasing.submit = submit_twice
 
 
+def one_duplicate():
+    """Like `duplicate_order`, for only the first plain purchase of an item other than `other`."""
+    submit, done = purchasing.submit, []
+
+    async def submit_once_more(dependencies, purchase, *given, **named):
+        result = await submit(dependencies, purchase, *given, **named)
+        if not done and isinstance(purchase, Purchase) and purchase.item != "other":
+            done.append(purchase)
+            again = msgspec.structs.replace(purchase, request_id=str(uuid.uuid4()))
+            await submit(dependencies, again, *given, **named)
+        return result
+
+    purchasing.submit = submit_once_more
+
+
 def ignored_invalidation():
     """The invalidation route drops nothing."""
     Reader.drop_copies = lambda *_: True
@@ -66,6 +83,23 @@ def stale_cache():
         return messages
 
     LeaseHolder._invalidate = acknowledge
+
+
+def forgetful_cache():
+    """An invalidation of a test's item drops all entries."""
+    invalidate = LeaseHolder._invalidate
+
+    def drop_all(self, replica, message):
+        if any("Test" in key for key in message.keys):
+            self._copies.clear()
+        return invalidate(self, replica, message)
+
+    LeaseHolder._invalidate = drop_all
+
+
+def no_orders_file():
+    """An order replica does not write its CSV file."""
+    OrdersFile.update = lambda *_: None
 
 
 def no_restock():
@@ -131,8 +165,11 @@ BUGS = (
     sells_as_buys,
     lenient_quantity,
     duplicate_order,
+    one_duplicate,
+    forgetful_cache,
     ignored_invalidation,
     stale_cache,
+    no_orders_file,
     no_restock,
     fifo_cache,
     no_catch_up,

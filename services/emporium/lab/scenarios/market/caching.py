@@ -2,52 +2,15 @@
 
 import contextlib
 from collections.abc import Sequence
-from dataclasses import dataclass
-from functools import partial
 
 from emporium.admin.inspect.digests import Digest
 from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
-from emporium.lab.scenarios.market.customer import SMALL, STOCK, Customer, until_undisturbed
+from emporium.lab.scenarios.market.cache_lookups import CacheLookups, Lookup, disturbed, judge
+from emporium.lab.scenarios.market.customer import PRICE, SMALL, STOCK, Customer, until_undisturbed
 from emporium.lab.scenarios.market.formats import RAFT_TOYS
 from emporium.lab.scenarios.needs import LRU_ENTRIES
 from emporium.lab.scenarios.transcript import FRONTEND
-
-HIT, MISS = True, False
-
-
-@dataclass(frozen=True, slots=True)
-class Lookup:
-    """A check of a lookup's stock, and of whether it was a cache hit."""
-
-    check: str
-    item: str
-    expected: tuple[int, bool]
-    found: tuple[int | None, bool]
-
-
-def _look_up(customer: Customer, check: str, item: str, stock: int, hit: bool) -> Lookup:  # noqa: FBT001
-    return Lookup(check, item, (stock, hit), customer.look_up(item))
-
-
-def _disturbed(customer: Customer, lookups: Sequence[Lookup]) -> bool:
-    """Whether an unexpected result may have a good reason: a cache loses its entries when its lease
-    lapses on a busy machine, and other clients' lookups add and evict entries."""
-    wrong = [each for each in lookups if each.found != each.expected]
-    lost = any(each.expected[1] and not each.found[1] for each in wrong)
-    return lost or (bool(wrong) and customer.others_used_cache())
-
-
-def _judge(context: ScenarioContext, customer: Customer, lookups: Sequence[Lookup]) -> None:
-    """Add the checks. A wrong stock is not excused by other clients' lookups."""
-    beside_others = customer.others_used_cache()
-    for each in lookups:
-        (stock, hit), passed = each.found, each.found == each.expected
-        if not passed and stock == each.expected[0] and beside_others:
-            context.result.skipped[each.check] = "other clients' lookups changed the cache"
-        else:
-            detail = f"stock {stock}, cache {'hit' if hit else 'miss'}"
-            customer.check(each.check, each.item, passed, detail)
 
 
 def _uncached_items(
@@ -76,26 +39,31 @@ def invalidation(context: ScenarioContext) -> None:
 
     def attempt() -> list[Lookup]:
         item, other = _uncached_items(context, customer, 2)
+        cache = CacheLookups(context, customer)
         say("Two items enter the frontend's cache.")
         lookups = [
-            _look_up(customer, "the first lookup misses the cache", item, STOCK, MISS),
-            _look_up(customer, "the second lookup hits it", item, STOCK, HIT),
+            cache.expect_invalidated("the first lookup misses the cache", item, STOCK),
+            cache.expect_hit("the second lookup hits it", item, STOCK),
         ]
-        customer.look_up(other)
+        cache.look_up(other)
         say("The frontend does not see this order, so only the catalog can invalidate the entry.")
         customer.order(item, SMALL, to=context.primary("order").name)
         lookups += [
-            _look_up(customer, "the order invalidates its item", item, STOCK - SMALL, MISS),
-            _look_up(customer, "the new stock is cached", item, STOCK - SMALL, HIT),
-            _look_up(customer, "the other item stays cached", other, STOCK, HIT),
+            cache.expect_invalidated("the order invalidates its item", item, STOCK - SMALL),
+            cache.expect_hit("the new stock is cached", item, STOCK - SMALL),
+            cache.expect_hit("the other item stays cached", other, STOCK),
         ]
+        index = customer.commit_index(other) + 1
+        with context.operator() as operator:  # so that a later fill has a higher index
+            operator.change(item, price=PRICE)
         say("The design's invalidation route drops an entry too.")
         method, path = customer.formats.invalidate
         customer.send(method, path + other, operator=True)
-        return [*lookups, _look_up(customer, "the route invalidates its item", other, STOCK, MISS)]
+        check = "the route invalidates its item"
+        return [*lookups, cache.expect_invalidated(check, other, STOCK, index)]
 
-    lookups = until_undisturbed(context, attempt, partial(_disturbed, customer))
-    _judge(context, customer, lookups)
+    lookups = until_undisturbed(context, attempt, disturbed)
+    judge(context, customer, lookups)
     item, catalog = lookups[0].item, context.primary("catalog").name
     read = f"query_by_item,{item}"
     lines = [read, f"update,{item},na,-{SMALL}", read]
@@ -115,16 +83,14 @@ def restock(context: ScenarioContext) -> None:
     def attempt() -> list[Lookup]:
         (item,) = _uncached_items(context, customer, 1, rule.level)
         say(f"A client buys all {rule.level} units, and the frontend caches the empty stock.")
+        cache = CacheLookups(context, customer)
         customer.order(item, rule.level)
         return [
-            _look_up(customer, "the toy is sold out", item, 0, MISS),
-            _look_up(customer, "the empty stock is cached", item, 0, HIT),
+            cache.expect_invalidated("the toy is sold out", item, 0),
+            cache.expect_hit("the empty stock is cached", item, 0),
         ]
 
-    def restocked_early(lookups: list[Lookup]) -> bool:
-        return _disturbed(customer, lookups) or any(each.found[0] for each in lookups)
-
-    lookups = until_undisturbed(context, attempt, restocked_early)
+    lookups = until_undisturbed(context, attempt, disturbed)  # such as by an early restock
     item = lookups[0].item
     with contextlib.suppress(DeadlinePassedError):  # judged below
         context.cluster.wait_until(
@@ -133,12 +99,13 @@ def restock(context: ScenarioContext) -> None:
             f"{item} is restocked",
         )
     say("After the catalog's next periodic restock, the toy is on sale again.")
-    lookups.append(_look_up(customer, "the restock invalidates the toy", item, rule.level, MISS))
-    _judge(context, customer, lookups)
+    cache = CacheLookups(context, customer)
+    lookups.append(cache.expect_invalidated("the restock invalidates the toy", item, rule.level))
+    judge(context, customer, lookups)
     again, check = customer.order(item, min(SMALL, rule.level)), "the toy can be bought again"
     context.assumed_unordered[check] = item  # they may have left too few
     customer.check_orders(check, [again])
-    if any(each.found != each.expected for each in lookups):
+    if any(each.is_wrong for each in lookups):
         return  # the logs would repeat that result, which other clients may have caused
     lines = [f"update,{item},na,{change}" for change in (-rule.level, rule.level, -again.quantity)]
     check = "the catalog logs the restock"
@@ -152,22 +119,23 @@ def lru_eviction(context: ScenarioContext) -> None:
     customer, say = Customer(context), context.transcript.say
 
     def attempt() -> list[Lookup]:
-        oldest, unused, *rest, extra = _uncached_items(context, customer, LRU_ENTRIES + 1)
-        say(f"{LRU_ENTRIES} toys fill the cache, and the first is used again.")
-        for item in (oldest, unused, *rest):
-            customer.look_up(item)
-        lookups = [_look_up(customer, f"the cache holds {LRU_ENTRIES} toys", oldest, STOCK, HIT)]
-        say(f"Another toy evicts {unused}, although {oldest} entered the cache before it.")
-        customer.look_up(extra)
+        oldest, *newer = _uncached_items(context, customer, LRU_ENTRIES + 1)
+        cache, lookups = CacheLookups(context, customer), []
+        say(f"{oldest} enters the cache first, and is used again after each of {len(newer)} toys.")
+        cache.look_up(oldest)
+        for item in newer:
+            cache.look_up(item)
+            check = "the oldest toy stays, because it was used"
+            lookups.append(cache.expect_hit(check, oldest, STOCK))
+        say(f"The last toy has evicted {newer[0]}, although {oldest} entered the cache before it.")
         return [
             *lookups,
-            _look_up(customer, "the oldest toy stays, because it was used", oldest, STOCK, HIT),
-            _look_up(customer, "the next toy stays too", rest[0], STOCK, HIT),
-            _look_up(customer, "the least recently used toy is evicted", unused, STOCK, MISS),
+            cache.expect_hit(f"the cache holds {LRU_ENTRIES} toys", newer[1], STOCK),
+            cache.expect_evicted("the least recently used toy is evicted", newer[0], STOCK),
         ]
 
-    lookups = until_undisturbed(context, attempt, partial(_disturbed, customer))
-    _judge(context, customer, lookups)
+    lookups = until_undisturbed(context, attempt, disturbed)
+    judge(context, customer, lookups)
     lines = [f"cache_{'hit' if each.found[1] else 'miss'},{each.item}" for each in lookups]
     check = "the frontend logs the hits and misses"
     context.transcript.expect_activity(check, FRONTEND, f"^cache_.*,{customer.formats.item}", lines)

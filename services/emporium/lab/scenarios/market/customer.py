@@ -217,10 +217,18 @@ class Customer:
         self._context.check(check, passed, detail)
         self._context.assumed_unordered[check] = item
 
-    def others_used_cache(self) -> bool:
-        """Whether other clients of a shared store may have used the cache since `items`."""
+    def commit_index(self, item: str) -> int:
+        """The catalog's commit index when an item was read. For a cache hit, that was at the fill.
+        The request is not in the transcript."""
+        self._sent.append(f"/v1/items/{item}")
+        with self._context.operator() as operator:
+            return operator.lookup(item).commit_index
+
+    def cache_requests_of_others(self) -> int:
+        """How many requests of a shared store's other clients may have used the cache since
+        `items`."""
         served = other_clients.requests(self._context, CACHE_ROUTES) - self._served_before
-        return served > sum(path.startswith(CACHE_ROUTES) for path in self._sent)
+        return max(0, served - sum(path.startswith(CACHE_ROUTES) for path in self._sent))
 
 
 def until_undisturbed[T](

@@ -5,7 +5,6 @@ from http import HTTPStatus
 from typing import Final
 
 from emporium.client.orders import BUY, SELL
-from emporium.core.contracts.roles import GROUPS
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.market.customer import LARGE, MEDIUM, SMALL, STOCK, Customer
 from emporium.lab.scenarios.market.formats import BAZAAR
@@ -17,8 +16,6 @@ NO_ORDER: Final = 999_999_999
 def trade(context: ScenarioContext) -> None:
     """Buy, sell where the design allows it, and read the orders back from each service."""
     customer, say = Customer(context), context.transcript.say
-    for role in GROUPS:  # on a new store, this shows that missing databases are created
-        context.transcript.show_events(role, "in an empty data directory")
     (item,) = customer.items(1)
     sells = context.cluster.dialect() == BAZAAR
     say(f"A client buys {LARGE} units" + (f", and sells {MEDIUM}." if sells else "."))

@@ -8,6 +8,7 @@ from emporium.lab.scenarios.market import (
     caching,
     catalog_crash,
     consensus,
+    first_start,
     order_replicas,
     ordering,
 )
@@ -28,6 +29,7 @@ _SOLE_CATALOG: Final = Needs(
 )
 
 ALL: Final = (
+    (49, "missing-files", first_start.missing_files, Needs(dialects=(RAFT_TOYS,))),
     (51, "trade", ordering.trade, _ANY),
     (52, "invalid-input", ordering.invalid_input, _ANY),
     (53, "invalidation", caching.invalidation, _CACHE),

@@ -56,21 +56,32 @@ def explain(report: Report) -> str:
 def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
     """Every scenario passes, and the output folder has the report and the histories."""
     report = run("", [], tmp_path)
-    assert [result.verdict for result in report.results] == [PASSED] * 20, explain(report)
+    assert [result.verdict for result in report.results] == [PASSED] * 21, explain(report)
     assert report.passed
     document = json.loads((tmp_path / "scenarios.json").read_text("utf-8"))
-    assert document["passed"] and len(document["results"]) == 20
+    assert document["passed"] and len(document["results"]) == 21
     assert "frontends-gone" in (tmp_path / "scenarios.md").read_text()
     page = (tmp_path / "scenarios.html").read_text("utf-8")
-    assert page.count("<svg") == 20
+    assert page.count("<svg") == 21
     assert "order-0 killed" in page
-    partition, disk = report.results[-2:]
+    partition, disk = report.results[-3:-1]
     assert {"handover_s", "sales_resumed_s", "relay_s"} <= set(partition.figures)
     assert {"handover_s", "failback_s"} <= set(disk.figures)
     operations = history.read(tmp_path / "history-09.jsonl")
     assert sum(operation.acknowledged for operation in operations) >= QUICK.purchases
     assert (tmp_path / "operation_logs" / "catalog0_log").exists()
     assert "Client0: Send request http" in (tmp_path / "client_log").read_text()
+
+
+def test_a_check_of_nothing_is_not_listed(tmp_path: Path) -> None:
+    """A search has no order and no history. A kill's victim is not counted as equal."""
+    search, crash = run("", ["1", "7"], tmp_path).results
+    about_orders = {"conservation", "no duplicate order", "order numbers without gap"}
+    about_orders |= {"no acknowledged purchase lost", "reads linearizable", "golden log: order all"}
+    assert not about_orders & {each.name for each in search.checks}
+    details = {each.name: each.detail for each in crash.checks}
+    assert about_orders <= details.keys()
+    assert "catalog-1" in details["replicas equal"]
 
 
 @pytest.mark.acceptance

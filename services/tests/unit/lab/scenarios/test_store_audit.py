@@ -21,4 +21,5 @@ def test_only_the_state_of_an_order_may_change(change, monkeypatch):
     for order in (HELD, replace(HELD, **change)):
         store.orders.return_value, store.order.return_value = [order], order
         audit.read(context, store, has_feed=False)
-    assert all(call.args[1] for call in context.check.call_args_list) == ("state" in change)
+    findings = [call.args[0] for call in context.check_cases.call_args_list]
+    assert findings and all(each.passed for each in findings) == ("state" in change)
