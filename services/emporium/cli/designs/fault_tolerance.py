@@ -15,13 +15,14 @@ QUESTION: Final = "Does fault tolerance work as expected?"
 CLAIMS: Final = {
     ("5", "7"): "a crash of the primary or of a backup is detected, and hidden from the clients",
     ("6", "8"): "the crashed replica recovers and resynchronizes",
+    ("48",): "purchases go on when the primaries of both services crash, as in the design's test 5",
 }
-"""What each pair of tests shows."""
+"""What each group of tests shows."""
 
 
 def run(design: str, output: Path, console: Console, site: Site) -> Outcome:
-    """Run tests 1 to 8, and add the answer."""
-    tests = tests_step.run(design, output, console, site, ["1-8"])
+    """Run tests 1 to 8 and the crash of an order replica, and add the answer."""
+    tests = tests_step.run(design, output, console, site, ["1-8", "order-crash"])
     return Outcome(tests.checks, [*tests.blocks, *sections({QUESTION: answer(tests.checks)})])
 
 
@@ -29,8 +30,7 @@ def answer(checks: Sequence[Finding]) -> list[str]:
     """A sentence for each claim. The name of a test's check begins with its number."""
     passed = {check.name.split()[0] for check in checks if check.passed}
     return [
-        f"Yes: tests {' and '.join(tests)} show that {claim}."
-        if passed.issuperset(tests)
-        else f"NO: tests {' and '.join(tests)} did not both pass, and so do not show that {claim}."
+        f"{'Yes:' if passed.issuperset(tests) else 'NO: it is not shown that'} {claim}"
+        f" ({'tests' if len(tests) > 1 else 'test'} {' and '.join(tests)})."
         for tests, claim in CLAIMS.items()
     ]

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from emporium.cli.designs import fault_tolerance, steps, tests_step
+from emporium.cli.designs import fault_tolerance, steps, tests_step, unit_tests
 from emporium.cli.designs.placement import OnMachines, Placement
 from emporium.cli.designs.steps import Step
 
@@ -83,7 +83,10 @@ DESIGNS: Final = (
     Design(
         "raft-toy-store",
         [
-            _tests(*_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"),
+            Step("Unit tests", unit_tests.run),
+            _tests(
+                "missing-files", *_MARKET, "restock", "lru-eviction", "no-majority", "log-repair"
+            ),
             _sweep(iterations=20, store_delay_ms=200),
         ],
         [_ORDERS_APART, _ON_EC2],

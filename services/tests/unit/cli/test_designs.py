@@ -11,7 +11,7 @@ import pytest
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.local_store.design_layout import DesignLayout
 from emporium.cli.commands.lab import scenarios
-from emporium.cli.designs import fault_tolerance, steps, tests_step
+from emporium.cli.designs import fault_tolerance, steps, tests_step, unit_tests
 from emporium.cli.designs.__main__ import main, run
 from emporium.cli.designs.placement import OnMachines, Placement
 from emporium.cli.designs.plan import DESIGNS, Design
@@ -189,8 +189,34 @@ def test_clients_outside_aws_are_not_run(design, placement, instead, tmp_path, m
 
 def test_fault_tolerance_is_shown_only_by_passed_tests() -> None:
     """Here, a backup's recovery has failed."""
-    checks = [Finding(f"{number} test", number != 8, "") for number in range(1, 9)]
-    assert [each.partition(":")[0] for each in fault_tolerance.answer(checks)] == ["Yes", "NO"]
+    checks = [Finding(f"{number} test", number != 8, "") for number in (*range(1, 9), 48)]
+    assert [each.partition(":")[0] for each in fault_tolerance.answer(checks)] == [
+        "Yes",
+        "NO",
+        "Yes",
+    ]
+
+
+@pytest.mark.slow
+def test_a_component_passes_only_if_its_unit_tests_ran_and_passed(
+    tmp_path: Path, monkeypatch
+) -> None:
+    """A skipped test proves nothing, and neither does a file without tests."""
+    bodies = {"good": "pass", "bad": "assert 0", "skipped": "__import__('pytest').skip()"}
+    for name, body in bodies.items():
+        (tmp_path / f"test_{name}.py").write_text(f"def test_it(): {body}")
+    (tmp_path / "test_empty.py").touch()
+    components = {name: (f"test_{name}.py",) for name in (*bodies, "empty")}
+    monkeypatch.setattr(unit_tests, "TESTS", tmp_path)
+    monkeypatch.setattr(unit_tests, "COMPONENTS", components)
+    outcome = unit_tests.run("", tmp_path, Console(), ThisMachine())
+    assert [each.passed for each in outcome.checks] == [True, False, False, False]
+
+
+def test_the_components_unit_tests_exist() -> None:
+    """A renamed file would otherwise fail only `make designs`."""
+    files = [file for each in unit_tests.COMPONENTS.values() for file in each]
+    assert all((unit_tests.TESTS / file).is_file() for file in files)
 
 
 def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
