@@ -9,7 +9,7 @@ import msgspec
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.leases.holder import LeaseHolder
 from emporium.core.net.faults import FaultTable
-from emporium.core.node.table_writer import OrdersFile
+from emporium.core.node.table_writer import TableWriter
 from emporium.core.replication.election.policies.leader import PickedLeader
 from emporium.core.replication.log.follower import Follower
 from emporium.core.replication.log.log_writer import LogWriter
@@ -97,9 +97,9 @@ def forgetful_cache():
     LeaseHolder._invalidate = drop_all
 
 
-def no_orders_file():
-    """An order replica does not write its CSV file."""
-    OrdersFile.update = lambda *_: None
+def no_csv_file():
+    """A replica does not write its CSV file."""
+    TableWriter.start = lambda _: None
 
 
 def no_restock():
@@ -169,7 +169,7 @@ BUGS = (
     forgetful_cache,
     ignored_invalidation,
     stale_cache,
-    no_orders_file,
+    no_csv_file,
     no_restock,
     fifo_cache,
     no_catch_up,

@@ -1,6 +1,8 @@
 """The test of the Raft toy store's start without its database files."""
 
 import contextlib
+from collections.abc import Sequence
+from pathlib import Path
 from typing import Final
 
 from emporium.admin.local_store.design_layout import DesignLayout
@@ -26,7 +28,9 @@ def missing_files(context: ScenarioContext) -> None:
             transcript.add(f"Log of {replica.name}", lines)
             context.check(f"{replica.name} has created its database", lines)
             if isinstance(cluster, LocalCluster):  # a pod's files cannot be read
-                _check_file(context, cluster, replica.name, files[role])
+                path = output_directory(cluster.folder.output, replica.name) / files[role]
+                toys = [each.item for each in edition.items if role == "catalog"]
+                _check_file(context, replica.name, path, toys)
     transcript.say("The catalog has the default toys.")
     wrong = [each.item for each in edition.items if customer.look_up(each.item)[0] != each.stock]
     context.check(
@@ -37,13 +41,15 @@ def missing_files(context: ScenarioContext) -> None:
     )
 
 
-def _check_file(context: ScenarioContext, cluster: LocalCluster, replica: str, name: str) -> None:
-    path, check = (
-        output_directory(cluster.folder.output, replica) / name,
-        f"{replica} writes {name}",
-    )
+def _check_file(context: ScenarioContext, replica: str, path: Path, rows: Sequence[str]) -> None:
+    """Check that a CSV file has a header, and a row that begins with each of `rows`."""
+    check, lines = f"{replica} writes {path.name}", list[str]()
+
+    def is_complete() -> bool:
+        lines[:] = path.read_text("utf-8").splitlines() if path.exists() else []
+        return bool(lines) and {*rows} <= {line.partition(",")[0] for line in lines}
+
     with contextlib.suppress(DeadlinePassedError):  # the check fails below
-        cluster.wait_until(path.exists, context.options.settle_s, check)
-    context.check(check, path.exists())
-    if path.exists():
-        context.transcript.add(f"{name} of {replica}", path.read_text("utf-8").splitlines())
+        context.cluster.wait_until(is_complete, context.options.settle_s, check)
+    context.check(check, is_complete())
+    context.transcript.add(f"{path.name} of {replica}", lines)
