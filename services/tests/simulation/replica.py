@@ -182,7 +182,7 @@ class Replica:
             pending_proposals=plan.pending_proposals,
             steady_ms=plan.steady_ms,
             address_wait_ms=plan.address_wait_ms,
-            spare_batch_ms=plan.spare_batch_ms,
+            spare_after_ms=plan.spare_after_ms,
         )
 
     def crash(self) -> None:

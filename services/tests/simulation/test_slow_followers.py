@@ -25,7 +25,7 @@ class Rush(Shop):
     """Orders arrive at a fixed rate, and one follower of `role` needs 700 ms per sync."""
 
     def __init__(self, role, **changes):
-        limits = {"batch_entries": BATCH, "apply_entries": 1, "spare_batch_ms": 25.0}
+        limits = {"batch_entries": BATCH, "apply_entries": 1, "spare_after_ms": 25.0}
         super().__init__(**limits | changes)
         self.primary, self.healthy, self.slow = self.store.replicas[role]
         assert self.leader(role) is self.primary

@@ -48,7 +48,7 @@ class CoreSettings:
     join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
     # How long a commit may take before the entries also go to the followers that the majority did
     # not need (PROTOCOL 1.16). With 0, every follower gets each entry at once.
-    spare_batch_ms: float = 0.0
+    spare_after_ms: float = 0.0
     # Limits how much ledger and snapshot data one step of the core writes to disk. A unit is 2 KiB
     # of text, or one lookup key in the row table's database index (see `pieces.py`).
     write_units: int = STEP_UNITS

@@ -49,7 +49,7 @@ from emporium.core.replication.election.policies import policy_of
 from emporium.core.replication.settings import CoreSettings
 
 _ADDRESS_WAIT_MS = 35_000.0  # a cluster caches DNS answers for up to 30 s
-_SPARE_BATCH_MS = 25.0
+_SPARE_AFTER_MS = 25.0
 ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
 MODES: Final = ("primary-backup", "leader", "raft")
 CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others open streams to
@@ -493,7 +493,7 @@ class ReplicaSettings(CommonSettings):
     def core(self, data: str = "") -> CoreSettings:
         """The settings of the consensus core. `data` is a new group's initial data, as JSON."""
         # A leader may delay and batch its appends to followers that the majority does not need
-        # (`spare_batch_ms`). This is disabled in modes where only an up-to-date log wins votes,
+        # (`spare_after_ms`). This is disabled in modes where only an up-to-date log wins votes,
         # because a lagging follower would lengthen failover there.
         may_lag = not policy_of(self.modes[self.role]).votes_gated_by_log
         own_address = self.public(self.role)[self.replica]
@@ -512,7 +512,7 @@ class ReplicaSettings(CommonSettings):
             snapshot_entries=self.snapshot_entries,
             keep_entries=self.keep_entries,
             pending_proposals=self.pending_proposals,
-            spare_batch_ms=_SPARE_BATCH_MS if may_lag else 0.0,
+            spare_after_ms=_SPARE_AFTER_MS if may_lag else 0.0,
             address_wait_ms=_ADDRESS_WAIT_MS if own_address.is_dns_name else 0.0,
         )
 

@@ -18,6 +18,8 @@ from emporium.core.replication.states import State
 
 IN_FLIGHT = 8
 """The maximum number of unacknowledged, non-empty appends per peer."""
+SPARE_WAIT_MS = 250.0
+"""The longest interval between a spare follower's batches."""
 
 
 class Replicator:
@@ -44,7 +46,7 @@ class Replicator:
         self._watch_commit()
         for peer in replica.peers:
             progress = self.tracker.progress(peer)
-            due = min(progress.sent + replica.settings.heartbeat_interval_ms, self._overdue)
+            due = min(progress.sent + SPARE_WAIT_MS, self._overdue)
             if replica.now < due and not new_round and self._may_defer(progress):
                 self._batch_due = min(self._batch_due, due)
                 continue
@@ -71,20 +73,22 @@ class Replicator:
             self._waiting_behind, self._overdue = -1, math.inf
         elif self._waiting_behind != replica.commit:
             self._waiting_behind = replica.commit
-            self._overdue = replica.now + replica.settings.spare_batch_ms
+            self._overdue = replica.now + replica.settings.spare_after_ms
 
     def _may_defer(self, progress: Progress) -> bool:
         """Whether sending can be delayed: the peer is a spare follower that lacks less than half a
-        batch, so that it stays caught up, and no read or leadership transfer waits for it."""
+        batch, so that it stays caught up, and no read, leadership transfer or change of the voters
+        waits for it."""
         replica = self.replica
         return (
             progress.spare
-            and replica.settings.spare_batch_ms > 0
+            and replica.settings.spare_after_ms > 0
             and progress.next
             <= replica.log.last_index
             < progress.match + replica.settings.batch_entries / 2
             and replica.state is State.LEADER
             and replica.now - progress.wants_reads > replica.timeout
+            and progress.commit_sent >= replica.voters.changed_at(replica.commit)
         )
 
     def _flush_peer(self, peer: int, progress: Progress, *, new_round: bool) -> None:

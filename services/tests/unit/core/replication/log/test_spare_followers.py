@@ -5,6 +5,7 @@ import math
 import pytest
 
 from emporium.core.replication import messages as m
+from emporium.core.replication.membership.voters import addition
 from emporium.core.replication.states import State
 from tests.unit.core.replication.log.test_replicator import replicating
 
@@ -13,7 +14,7 @@ class Leader:
     """Follower 1 has acknowledged the log before follower 2."""
 
     def __init__(self):
-        self.parts, self.replicator = replicating(1, spare_batch_ms=10.0)
+        self.parts, self.replicator = replicating(1, spare_after_ms=10.0)
         self.step(0)
         self.acknowledge(1, 2)
 
@@ -33,18 +34,18 @@ class Leader:
 
 
 def test_a_follower_not_needed_for_the_majority_gets_entries_in_batches():
-    """While commits succeed, a batch covers a heartbeat interval. The leader wakes up to send it.
+    """While commits succeed, a batch covers 250 ms. The leader wakes up to send it.
     An entry after a pause goes to all followers at once."""
     leader = Leader()
     for _ in range(3):
         assert leader.step(1, ms=20) == {1: 1}
         leader.acknowledge(1)
     assert leader.step(0) == {}
-    assert leader.replicator.wake_at() == 101
-    assert leader.step(0, ms=39) == {2: 3}
+    assert leader.replicator.wake_at() == 251
+    assert leader.step(0, ms=189) == {2: 3}
     assert leader.replicator.wake_at() == math.inf
     leader.acknowledge(2)
-    assert leader.step(1, ms=100) == {1: 1, 2: 1}
+    assert leader.step(1, ms=250) == {1: 1, 2: 1}
 
 
 def test_each_commit_restarts_the_wait_for_the_next():
@@ -72,9 +73,19 @@ def test_entries_for_a_voter_are_not_deferred_because_a_learner_acknowledges_fir
     """A learner's acknowledgements commit nothing."""
     leader = Leader()
     leader.parts.peer(1).incarnation = leader.parts.tracker.progress(1).incarnation = "new"
-    leader.step(1, ms=100)
+    leader.step(1, ms=250)
     leader.acknowledge(1, 2)
     assert 2 in leader.step(1)
+
+
+def test_a_spare_follower_learns_at_once_that_a_change_of_the_voters_is_committed():
+    """PROTOCOL 1.13."""
+    leader = Leader()
+    leader.step(1)
+    replica = leader.parts.replica
+    replica.voters.add(m.Entry(1, replica.log.last_index, m.ADD, addition(3, "i"), ""))
+    leader.acknowledge(1)
+    assert 2 in leader.step(0)
 
 
 @pytest.mark.parametrize("waiting", ["read", "round", "transfer", "backlog"])
