@@ -90,7 +90,7 @@ class SaleRecorder:
             self._propose_at = min(self._propose_at, self._paused_at + FEED_PAUSE_MS)
 
     def hurry(self, context: Context) -> None:
-        """End the batching pause in this step, because a read needs the waiting rows."""
+        """End the batching pause in this step, because the waiting rows are needed."""
         if self._propose_at < inf:
             self._propose_at = context.now
 

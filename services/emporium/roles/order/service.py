@@ -13,6 +13,7 @@ from functools import partial
 from emporium.contracts.activity import ReplicaResynced
 from emporium.core.contracts.messages import reports
 from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.audit_requests import AskSummary
 from emporium.core.contracts.messages.catalog_requests import (
     SIDES,
     LedgerPart,
@@ -197,8 +198,11 @@ class OrderService(Prefetching):
             self._ledger_follower.tick(context)
 
     def reported(self, context: Context, report: Event) -> None:
-        """Log that this replica is catching up on entries that it missed while it was down."""
-        if isinstance(report, EntriesMissed):
+        """Record the waiting rows before a stop. Log that this replica is catching up on entries
+        that it missed while it was down."""
+        if report.name == "shutdown_started":
+            self._recorder.hurry(context)
+        elif isinstance(report, EntriesMissed):
             self._missed_entries = report.first, report.last
             context.log_activity(ReplicaResynced(str(report.leader)))
 
@@ -377,4 +381,6 @@ class OrderService(Prefetching):
         )
 
     def _audit(self, context: Context, request: Request) -> HeldReply:
+        if isinstance(request.payload, AskSummary):  # the audit waits for the catalog's last row
+            self._recorder.hurry(context)
         return HeldReply(audit_queries.respond(self.state, context.applied, request.payload))

@@ -47,7 +47,7 @@ from emporium.core.node.pending_requests import (
 )
 from emporium.core.replication.effects import READY, Answer, Request
 from emporium.roles.order.lookups import PAGE_ORDERS, OrderLookups
-from emporium.roles.order.recorder import SaleRecorder
+from emporium.roles.order.recorder import FEED_PAUSE_MS, SaleRecorder
 from emporium.roles.order.state_machine import OrderState
 
 MAX_WAIT_MS: Final = 60_000
@@ -74,7 +74,11 @@ class StateReads:
         if query.read != LOCAL:
             return (yield from self.read_current(context, request))
         answer: Answer = yield ReadState(LOCAL)
-        return HeldReply(self._found(query)) if answer.status == READY else unread(context, answer)
+        if answer.status != READY:
+            return unread(context, answer)
+        # Include the orders that this replica has acknowledged, unless no majority records them.
+        yield from self._record_known(context, min(context.now + FEED_PAUSE_MS, request.deadline))
+        return HeldReply(self._found(query))
 
     def read_current(self, context: Context, request: Request) -> Steps:
         """Serve a linearizable read of an order list, an order's history or the feed."""
@@ -143,15 +147,19 @@ class StateReads:
         Return None if the caller may now read locally. Otherwise return the reply to send: a
         failure, or the leader's reply to the forwarded request.
         """
-        state, lookups = self._state, self._lookups
-        if reply := (yield from lookups.catch_up(context, request)):
+        if reply := (yield from self._lookups.catch_up(context, request)):
             return reply
-        target = self._recorder.sequencer.reach
+        recorded = yield from self._record_known(context, request.deadline)
+        return None if recorded else self._lookups.behind(context)
+
+    def _record_known(self, context: Context, deadline: float) -> Generator[Need, Any, bool]:
+        """Record the rows that this leader has received. Return whether that succeeded in time."""
+        state, target = self._state, self._recorder.sequencer.reach
         self._recorder.hurry(context)
-        yield from lookups.wait(
-            context, lambda: state.watermark >= target or not context.leading, request.deadline
+        yield from self._lookups.wait(
+            context, lambda: state.watermark >= target or not context.leading, deadline
         )
-        return lookups.behind(context) if state.watermark < target else None
+        return state.watermark >= target
 
     def await_feed(self, context: Context, request: Request) -> Steps:
         """Serve a long poll: reply with the ledger's length once it differs from the length in the

@@ -17,6 +17,10 @@ from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.copies import NoCopies
 from emporium.roles.frontend.routing.reading import Reader
 
+RELAYED_WAIT_MS = 50
+"""The longest wait at a follower that relays requests to the leader. It learns of new entries late,
+whereas the read after the wait makes the leader record them at once."""
+
 
 class FeedSource:
     """Makes the feed's calls to order replicas, outside the frontend's concurrency limits."""
@@ -63,6 +67,8 @@ class FeedSource:
         leader = self._cluster.leader("order")  # the leader learns of new entries first
         if leader is None:
             return
+        if leader.route != leader.replica:
+            wait_ms = min(wait_ms, RELAYED_WAIT_MS)
         request = AwaitFeed(length, wait_ms)
         deadline = self._cluster.now_ms() + wait_ms + self._attempt_ms
         with contextlib.suppress(errors.EmporiumError):

@@ -23,7 +23,8 @@ from emporium.core.ops import errors
 from emporium.core.ops.coroutines import run_blocking
 from emporium.roles.frontend.events.cursors import Cursor, CursorGone
 from emporium.roles.frontend.events.feed import EventFeed
-from emporium.roles.frontend.events.source import FeedSource
+from emporium.roles.frontend.events.source import RELAYED_WAIT_MS, FeedSource
+from emporium.roles.frontend.routing.view import ObservedLeader
 from tests.support.in_memory.frontend import OPERATOR, make_frontend
 from tests.support.in_memory.loop_server import Loop
 from tests.support.in_memory.wired_shop import WiredShop, cart, edit
@@ -212,6 +213,14 @@ def test_long_polls_at_one_cursor_share_replica_reads_and_no_read_is_made_once_t
     assert [len(bench.resume(poll)["events"]) for poll in polls] == [1, 1, 1]
     bench.watcher.tick()
     assert [type(request) for *_, request in bench.calls] == [ReadFeed, AwaitFeed, ReadFeed]
+
+
+def test_a_long_poll_does_not_rely_on_a_follower_that_relays_to_the_leader(bench):
+    """The leader does not know of that wait, so it records new orders late."""
+    cluster = bench.frontend.cluster
+    with patch.object(cluster, "leader", return_value=ObservedLeader(0, 1, via=1)):
+        FeedSource(cluster, 200, 200).await_growth(1, 500)
+    assert [request for *_, request in bench.calls] == [AwaitFeed(1, RELAYED_WAIT_MS)]
 
 
 @pytest.mark.parametrize("hint", [LedgerLength(0), LedgerLength(1), LedgerLength(9), None])

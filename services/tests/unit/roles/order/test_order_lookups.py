@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from emporium.core.contracts.messages.audit_requests import CopyDigest
+from emporium.core.contracts.messages.audit_requests import AskSummary, CopyDigest
 from emporium.core.contracts.messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
@@ -32,9 +32,9 @@ from emporium.core.contracts.messages.order_requests import (
     ReadOrder,
     RecordSales,
 )
-from emporium.core.contracts.messages.shop_requests import AwaitFeed
+from emporium.core.contracts.messages.shop_requests import AwaitFeed, ListOrders
 from emporium.core.replication import wire
-from emporium.core.replication.effects import NOT_LEADER, UNAVAILABLE, Request
+from emporium.core.replication.effects import NOT_LEADER, UNAVAILABLE, Event, Request
 from emporium.roles.order.lookups import WAITING_LIMIT
 from emporium.roles.order.recorder import FEED_PAUSE_MS
 from emporium.roles.order.service import RECORD_PAUSE_MS
@@ -91,6 +91,30 @@ def test_orders_are_recorded_in_larger_batches_once_no_long_poll_waits():
     leader.commit()
     assert leader.state.watermark == 0
     leader.wait(RECORD_PAUSE_MS - FEED_PAUSE_MS)
+    leader.commit()
+    assert leader.state.watermark == 1
+
+
+@pytest.mark.parametrize("commits", [True, False])
+def test_a_local_list_at_the_leader_has_an_acknowledged_order_but_needs_no_majority(commits):
+    leader = sold(1)
+    leader.ask(ListOrders(after=0, limit=1, customer="", read="local"))
+    leader.confirm()
+    if commits:
+        leader.commit()
+    else:
+        leader.wait(FEED_PAUSE_MS)
+    assert len(leader.said().payload.orders) == commits
+
+
+@pytest.mark.parametrize("cause", ["audit", "shutdown"])
+def test_an_audit_or_a_shutdown_ends_the_pause_before_an_order_is_recorded(cause):
+    leader = sold(1)
+    if cause == "audit":
+        leader.ask(AskSummary(()))
+    else:
+        leader.orders.reported(leader.context, Event("shutdown_started"))
+    leader.wait(0)
     leader.commit()
     assert leader.state.watermark == 1
 
