@@ -137,6 +137,8 @@ def _times(
     book: OrderBook, placed: LedgerRecord, latest: LedgerRecord
 ) -> tuple[int | None, int | None]:
     """Return the times at which an order was confirmed and cancelled, each None if it was not."""
-    records = book.history(placed) if order_change_of(latest).previous == CONFIRMED else [latest]
-    stamps = {order_change_of(each).state: each.stamp for each in records}
+    change = order_change_of(latest)
+    stamps = {change.state: latest.stamp}
+    if change.previous == CONFIRMED:
+        stamps = {order_change_of(each).state: each.stamp for each in book.history(placed)}
     return stamps.get(CONFIRMED), stamps.get(CANCELLED)

@@ -74,7 +74,10 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     )
     if type(change) is OrderChange:
         return order
-    return extended(order, msgspec.structs.replace(order_attributes(change), used=()))
+    attributes = order_attributes(change)
+    if attributes.used:
+        attributes = msgspec.structs.replace(attributes, used=())
+    return extended(order, attributes)
 
 
 def sale_of(placed: LedgerRecord) -> Sale:

@@ -44,7 +44,7 @@ def used_lines(change: OrderChange) -> list[Line]:
 
 def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
     """Return the lines that the customer ordered, without the units taken through `uses`."""
-    if type(change) is not _ExtendedOrderChange:
+    if type(change) is not _ExtendedOrderChange or not change.attributes.used:
         return change.lines
     lines: list[Line | None] = [*change.lines]
     for _, at, units in change.attributes.used:

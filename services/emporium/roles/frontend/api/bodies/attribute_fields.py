@@ -4,6 +4,7 @@ Attributes are the optional properties in `contracts/rules/attributes.py`, such 
 """
 
 from collections.abc import Callable, Iterable
+from functools import cache
 from typing import Annotated, Any, Final, Literal, cast
 
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
@@ -12,6 +13,7 @@ from emporium.core.contracts.rules.attribute_kinds import (
     EXTENDED_LEVEL,
     NO_OWN_LIMIT,
     Attribute,
+    Attributes,
     declared,
 )
 from emporium.core.contracts.rules.attributes import REMOVALS
@@ -59,14 +61,19 @@ def _type(attribute: Attribute, value: Any = None) -> Any:
     return value
 
 
+@cache
+def _shown(record: type[Attributes]) -> tuple[Attribute, ...]:
+    return tuple(each for each in declared(record) if each.level >= EXTENDED_LEVEL and each.shown)
+
+
 def filled[S: Struct](body: S, record: object) -> S:
-    """Copy the attributes that were added in feature level 5 or later from `record` into `body`,
-    and return `body`. Only attributes that responses show are copied. Most records have none.
+    """Copy the attributes that were added in feature level 5 or later from `record` into a new
+    `body`, and return it. Only attributes that responses show are copied. Most records have none.
     An item without an own limit gets null for its stock and its capacity."""
     if (values := shown_attributes(record)) is not None:
-        for each in declared(type(values)):
-            if each.level >= EXTENDED_LEVEL and each.shown:
-                setattr(body, each.name, each.in_response(getattr(values, each.name)))
+        for each in _shown(type(values)):
+            if (value := getattr(values, each.name)) != each.default:
+                setattr(body, each.name, each.in_response(value))
         if getattr(values, "capacity", None) == NO_OWN_LIMIT:
             for name in _NULL_WITHOUT_LIMIT:
                 setattr(body, name, None)
