@@ -77,11 +77,12 @@ class StoreItems:
         look_up({change["item"], *(change.get("uses") or ())})
         known = {name: Item(fields_in(each)) for name, each in items.items()}
         if shared := affecting_users(known, [change]):
-            items |= {each.item: each for each in self._users(sorted(shared))}
+            items |= {each.item: each for each in self.users(sorted(shared))}
             look_up(used for each in [*items.values()] for used in each.uses or ())
         return items
 
-    def _users(self, names: list[str]) -> Iterator[ReadItem]:
+    def users(self, names: Sequence[str]) -> Iterator[ReadItem]:
+        """The items that use any of these items."""
         for page in self._pages("/v1/items", uses=",".join(names)):
             require_field(page, "items", "cannot list the related items")
             yield from map(_item, page["items"])

@@ -354,6 +354,13 @@ def test_a_closed_user_without_live_orders_is_ignored(shop, run):
     assert run("cancel-item hall --yes --json")["off_sale"] == ["hall"]
 
 
+@pytest.mark.parametrize("words", ["orders --item hall", "cancel-item hall --direct-only --yes"])
+def test_the_users_are_found_without_listing_the_catalog(shop, run, monkeypatch, words):
+    """A large catalog takes longer to list than the item's orders."""
+    monkeypatch.setattr(shop, "items", lambda: pytest.fail("it lists every item"))
+    assert "show" in run(words)
+
+
 def test_orders_are_listed_by_item_and_state(shop, run):
     """The command lists the newest first."""
     sell(shop)
