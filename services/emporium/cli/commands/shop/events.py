@@ -4,7 +4,7 @@ import argparse
 import json
 import logging
 import sys
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from emporium.cli.selection.options import add_routes
 from emporium.cli.selection.store_client import operator_of
@@ -52,11 +52,14 @@ def show_events(arguments: argparse.Namespace, console: Console) -> int:
         if arguments.after == "end" and arguments.follow:
             _print_cursor(cursor)  # the process may be killed before the first event
         LOGGER.addHandler(handler := _WarningHandler(logging.WARNING))
+        page = []
         try:
             for event in feed:
                 text = _as_json(event, feed.cursor) if arguments.json else _as_text(event, decimals)
-                console.line(text)
-                cursor = feed.cursor
+                page.append(text)
+                if feed.at_page_end:  # one write for each page
+                    console.line("\n".join(page))
+                    cursor, page = feed.cursor, []
         except CursorInvalidError as error:
             raise LocalError(str(error), "omit --after to read from the start") from None
         except KeyboardInterrupt:
@@ -82,7 +85,7 @@ def _print_cursor(cursor: str) -> None:
 
 def _as_json(event: Event, cursor: str) -> str:
     order = event.order and order_document(event.order)
-    return json.dumps(asdict(event) | {"order": order, "cursor": cursor})
+    return json.dumps(asdict(replace(event, order=None)) | {"order": order, "cursor": cursor})
 
 
 def _as_text(event: Event, decimals: int) -> str:
