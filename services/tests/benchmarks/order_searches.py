@@ -46,6 +46,12 @@ def by(column: str, value: str, session: Session) -> Result:
     return Result(typical(search), baseline_s)
 
 
+def rare_item_command(session: Session) -> Result:
+    """`emporium orders --item`, which also looks for the items that use the item."""
+    run = partial(session.store.run, "orders")
+    return Result(typical(partial(run, "--item", RARE)), typical(run))
+
+
 def guest_list(session: Session) -> Result:
     """The staff page's requests for the guests of 500 seats."""
     seats = session.sale.seats[:GUESTS]
@@ -131,6 +137,7 @@ ROWS: Final = (
     Row("first-search", _BUILD, None, first_search),
     Row("guest-list", _SCAN, 10, guest_list),
     Row("rare-item", _SCAN, 1, partial(by, "item", RARE)),
+    Row("rare-item-command", "orders without a filter", None, rare_item_command),
     Row("cancelled", _SCAN, 10, partial(by, "state", "cancelled")),
     Row("held", _SCAN, 10, partial(by, "state", "held")),
     Row("reference", _SCAN, None, partial(by, "reference", f"pi_{1:024}")),

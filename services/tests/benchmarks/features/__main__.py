@@ -4,6 +4,7 @@ Size 1 is a shop with 2,000 goods, a room of 500 seats and 20,000 orders.
 """
 
 import argparse
+import compileall
 import shutil
 import sys
 import tempfile
@@ -128,6 +129,8 @@ def main(arguments: list[str]) -> int:
     def progress(size: float, text: str) -> None:
         print(f"{time.monotonic() - began:5.0f} s  {size:g}x: {text}", file=sys.stderr)
 
+    # An installed package has bytecode, whatever PYTHONDONTWRITEBYTECODE says here.
+    compileall.compile_dir(options.checkout / "services" / "emporium", quiet=1)
     failed = False
     for size in options.sizes:
         try:

@@ -54,14 +54,16 @@ def release_holds(session: Session) -> Result:
         "STRIPE_API": f"http://{HOST}:{port}",
     }
     flask = "-m", "flask", "--app"
-    command = partial(store.python, *flask, programs / "backend.py", "release-holds", **settings)
+    command = partial(store.python, *flask, programs / "backend.py", **settings)
     holds, _ = order_searches.select(session, "state = 'held'")
     baseline_s = order_searches.by("state", "held", session).seconds
     serve = programs / "fake_stripe.py", "run", "--port", str(port)
     with store.spawn(*flask, *serve, **settings) as stripe:
         try:
             eventually(partial(TicketShop.listens, port), "the fake of Stripe", PATIENCE_S)
-            return Result(typical(lambda: expect(command().count("\n"), holds)), baseline_s)
+            seconds = typical(lambda: expect(command("release-holds").count("\n"), holds))
+            start_s = typical(partial(command, "routes"))
+            return Result(seconds, baseline_s, f"any command of the shop takes {start_s:.2f} s")
         finally:
             stripe.kill()
 
