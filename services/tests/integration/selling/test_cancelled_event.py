@@ -43,7 +43,8 @@ def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, c
         capsys.readouterr()
         assert main([*words, f"--token-file={cluster.folder.token_file}"]) == 0
         refunds = json.loads(capsys.readouterr().out)["refunds"]
-        assert [(x["customer"], x["amount"]) for x in refunds] == [("ada", 3000), ("bob", 3000)]
+        amounts = sorted((each["customer"], each["amount"]) for each in refunds)
+        assert amounts == [("ada", 3000), ("bob", 3000)]
         assert not roles
         for session in sessions[2:]:
             shop.deliver_until_accepted(shop.event_of(shop.pay(session)))
