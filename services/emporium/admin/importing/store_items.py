@@ -12,6 +12,7 @@ from functools import cached_property
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
+from emporium.admin.items.item_users import read_users
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.catalog import ReadItem, item_from, stock_of, with_numbers
@@ -77,15 +78,10 @@ class StoreItems:
         look_up({change["item"], *(change.get("uses") or ())})
         known = {name: Item(fields_in(each)) for name, each in items.items()}
         if shared := affecting_users(known, [change]):
-            items |= {each.item: each for each in self.users(sorted(shared))}
+            users = read_users(self._client, sorted(shared))
+            items |= {each.item: with_numbers(each) for each in users}
             look_up(used for each in [*items.values()] for used in each.uses or ())
         return items
-
-    def users(self, names: Sequence[str]) -> Iterator[ReadItem]:
-        """The items that use any of these items."""
-        for page in self._pages("/v1/items", uses=",".join(names)):
-            require_field(page, "items", "cannot list the related items")
-            yield from map(_item, page["items"])
 
     def _pages(self, route: str, deadline_s: float | None = None, **query: object) -> Iterator[Any]:
         page = self._client.get(path_to(route, **query), deadline_s)

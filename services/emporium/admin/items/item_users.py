@@ -1,11 +1,25 @@
 """Finds the items that use another item's stock, as ticket types use the seats of a hall."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from emporium.client.http_client import ReadItem
+from emporium.admin.items.responses import require_field
+from emporium.client._paths import path_to
+from emporium.client.catalog import item_from
+from emporium.client.http_client import Client, ReadItem
 
 _MAX_NAMED: Final = 25
+
+
+def read_users(store: Client, items: Sequence[str]) -> Iterator[ReadItem]:
+    """Yield the store's items that use any of up to 25 `items`. Raises StoreError."""
+    after = None
+    while items:
+        page = store.get(path_to("/v1/items", uses=",".join(items), after=after))
+        require_field(page, "items", "cannot list the related items")
+        yield from map(item_from, page["items"])
+        if not (after := page.get("next")):
+            return
 
 
 def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[str]]:

@@ -8,8 +8,7 @@ from http import HTTPStatus
 from itertools import islice
 from typing import Any
 
-from emporium.admin.importing.store_items import StoreItems
-from emporium.admin.items.item_users import listed, users_of
+from emporium.admin.items.item_users import listed, read_users, users_of
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client
@@ -62,7 +61,7 @@ def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
     """For each of `items` whose stock other items use, return a warning that a search omits the
     orders of those other items. Raises StoreError, also for an unknown item."""
     known = [store.lookup(item).item for item in items]
-    users = users_of(known, StoreItems(store).users(known) if known else ())
+    users = users_of(known, read_users(store, known))
     return {
         item: f"orders that only use {item} are not included; it is used by {listed(names)}"
         for item in known
