@@ -15,6 +15,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from math import inf
 from pathlib import Path
+from typing import Final
 
 from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
 from emporium.admin.importing.retyped_names import adopt_stored_ids
@@ -29,6 +30,10 @@ from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium.core.contracts.rules.limits import QUANTITY_LIMIT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
+
+# Each item write takes one of a frontend's threads. More writes would queue, and be rejected as
+# overload.
+_MAX_WRITES: Final = 8
 
 
 class Delivery:
@@ -94,7 +99,7 @@ class Delivery:
         own, first = map(self._position, self._markers)
         self._reject_copy(own, first)
         self._is_resumed, pending = own < inf, []
-        for done, is_pending in enumerate(in_flight(self._is_pending, writes), 1):
+        for done, is_pending in enumerate(in_flight(self._is_pending, writes, _MAX_WRITES), 1):
             if is_pending:
                 pending.append(writes[done - 1])
             self.on_compared(done, len(writes))
@@ -123,7 +128,7 @@ class Delivery:
             ]
             marks = (self._client.change_items(nothing, key) for key in self._markers)
             self._reject_copy(*(each[0].commit_index for each in marks))
-        for done, _ in enumerate(in_flight(self._add, plan.writes), 1):
+        for done, _ in enumerate(in_flight(self._add, plan.writes, _MAX_WRITES), 1):
             progress(done, len(plan.writes))
         positions = {each.item: at for at, each in enumerate(plan.writes)}
         self.written.sort(key=lambda each: positions[each.item])

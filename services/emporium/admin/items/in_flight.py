@@ -12,15 +12,15 @@ MAX_IN_FLIGHT: Final = 32  # within the idle connections that a `Client` keeps
 
 
 def in_flight[Subject, Result](
-    request: Callable[[Subject], Result], subjects: Iterable[Subject]
+    request: Callable[[Subject], Result], subjects: Iterable[Subject], limit: int = MAX_IN_FLIGHT
 ) -> Iterator[Result]:
-    """Like `map`, but up to `MAX_IN_FLIGHT` calls run at once, in threads.
+    """Like `map`, but up to `limit` calls run at once, in threads.
 
     The first failure in the order of `subjects` is raised once the running calls have ended, and
     the remaining calls never start. An interrupt does not wait for the running calls, which may
     be retrying during an outage."""
     started = (in_thread(request, each) for each in subjects)
-    running = deque(islice(started, MAX_IN_FLIGHT))
+    running = deque(islice(started, limit))
     while running:
         if (oldest := running.popleft()).exception():
             wait(running)
