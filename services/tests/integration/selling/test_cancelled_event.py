@@ -5,9 +5,11 @@ import json
 import pytest
 
 from emporium import Client
+from emporium.admin.items.order_search import csv_rows
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
 from tests.support.processes.ticket_shop import TicketShop, kill_leader, tickets
+from tests.support.waiting import eventually
 
 
 @pytest.mark.acceptance
@@ -46,6 +48,8 @@ def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, c
         amounts = sorted((each["customer"], each["amount"]) for each in refunds)
         assert amounts == [("ada", 3000), ("bob", 3000)]
         assert not roles
+        rows = eventually(lambda: [*csv_rows(store, {"state": "cancelled"})], "the CSV list")
+        assert {x["cancelled_at"] for x in rows} >= {x["cancelled_at"] for x in refunds}
         for session in sessions[2:]:
             shop.deliver_until_accepted(shop.event_of(shop.pay(session)))
         assert [shop.staff("reconcile") for _ in range(2)] == [0, 0]

@@ -79,6 +79,8 @@ class Simulation:
         self.watcher, self.cursor = sys.modules["watcher"], ""
         self.down_until, self.fuse = 0, None
         shop.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
+        # A seed must decide the order of all writes.
+        shop.enter_context(mock.patch("emporium.admin.items.item_cancellation.in_flight", map))
         shop.stripe.http = mock.Mock(request=self._post_webhook)
         self._may_crash(stripe.RequestsClient, "request_with_retries")
         for name in "place_order", "confirm", "cancel":
