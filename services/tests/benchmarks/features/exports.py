@@ -43,11 +43,17 @@ def export(session: Session) -> Result:
 
 
 def orders_csv(session: Session) -> Result:
-    """One download of `/v1/orders.csv`."""
+    """A download of `/v1/orders.csv`, which has one row per order. Some commits send pages."""
     total = _total(session)
-    with session.store.connect() as connection:
-        seconds = typical(lambda: expect(connection.send("/v1/orders.csv").count(b"\n"), total))
-    return Result(seconds, _csv_s(session))
+
+    def download() -> None:
+        with session.store.connect() as connection:
+            read = connection.send("/v1/orders.csv").count(b"\n") - 1
+            while read < total:
+                expect(rows := connection.send(f"/v1/orders.csv?after={read}").count(b"\n"), 1)
+                read += rows
+
+    return Result(typical(download), _csv_s(session))
 
 
 def orders_http(session: Session) -> Result:
