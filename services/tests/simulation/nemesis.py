@@ -281,7 +281,7 @@ class Nemesis:
         self._away.discard(victim)
         if victim.life == life and victim.alive:
             self.world.count("shut_downs" if not leaders else "shut_downs_of_leaders")
-            victim.crash()
+            victim.stop()
             self._for_a_while(1.5, lambda: self._back(victim))
             if self.stopped:
                 victim.start()

@@ -7,7 +7,7 @@ anything else leaves.
 
 import math
 from functools import partial
-from itertools import count
+from itertools import count, islice
 from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec import structs
@@ -184,6 +184,15 @@ class Replica:
             address_wait_ms=plan.address_wait_ms,
             spare_after_ms=plan.spare_after_ms,
         )
+
+    def stop(self) -> None:
+        """A graceful stop, which completes the snapshot. Every other one is killed meanwhile."""
+        if self.node is not None and self._syncing is None and self.disk_error is None:
+            for persist in islice(self.node.core.applier.final_writes(), self.life % 2 or None):
+                if persist is not None:
+                    self._write(persist)
+                    self.world.count("writes_at_a_stop")
+        self.crash()
 
     def crash(self) -> None:
         """The process dies at once; what isn't synced is lost."""

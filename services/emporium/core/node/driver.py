@@ -202,6 +202,7 @@ class Driver:
         self._broadcasting = threading.Lock()
         self._stepped_at = clock.now_ms()
         self.refused = 0
+        self.failed = False  # an error has interrupted a step, so the node's state is unusable
         self._threads: list[threading.Thread] = []
 
     def start(self, transport: Transport) -> None:
@@ -366,6 +367,7 @@ class Driver:
                     self._due = self._next_due()
                     return
         except Halt as halt:
+            self.failed = True
             self._stopping.set()
             if self._on_halt is None:
                 self._end(str(halt), FatalError.exit_code)
@@ -385,6 +387,7 @@ class Driver:
             self._status_requests.popleft().put(self._node.status())
 
     def _end(self, sentence: str, exit_code: int) -> None:
+        self.failed = True
         self._stopping.set()
         self._on_fatal(sentence, exit_code)
 

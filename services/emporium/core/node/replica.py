@@ -38,6 +38,7 @@ from emporium.core.node.bugs import is_bug
 from emporium.core.node.disk_delay import DelayedJournal
 from emporium.core.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.core.node.failed_entries import announce
+from emporium.core.node.final_snapshot import complete_snapshot
 from emporium.core.node.halted import HaltedReplica, Reopen
 from emporium.core.node.node import Node, Service
 from emporium.core.node.row_copying import copy_rows, lacks_many
@@ -81,6 +82,8 @@ from emporium.core.storage.restore import placed_backup, restore_bootstrap
 from emporium.core.storage.row_copy import RowSource
 
 LEAVE_MS = 2_000.0
+STOP_MS = 6_000.0
+"""How long after SIGTERM a replica may still write its snapshot. gunicorn kills it after 8 s."""
 RECOVER_MS = 10_000.0
 LOOK_AGAIN_MS = 10.0
 LOOK_FOR_ROWS_MS = 250.0
@@ -101,6 +104,7 @@ class Running:
     transport: StreamTransport
     keeps_up: Callable[[], bool] = lambda: False
     version: Callable[[], object] = object
+    complete_snapshot: Callable[[float], None] = lambda _until: None
 
 
 Assemble = Callable[[], Running | HaltedReplica]
@@ -135,7 +139,7 @@ class ReplicaHandle:
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
         self._gauges = gauges.Reporter(partial(self.status, may_block=True))
-        self._refresh_due = -math.inf
+        self._refresh_due = self._stop_by = -math.inf
         self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self.marker_ticker = Ticker("marker", self._sync_marker, clock)
         self._permits = RequestPermits(
@@ -371,7 +375,7 @@ class ReplicaHandle:
         with self._changing:
             self._shutdown()
 
-    def _shutdown(self, *, discard_journal: bool = False) -> None:
+    def _shutdown(self, *, discard_journal: bool = False, write_until: float = -math.inf) -> None:
         halted, self._halted = self._halted, None
         if halted is not None:
             halted.close()
@@ -382,6 +386,8 @@ class ReplicaHandle:
         running.transport.server.close()
         last = running.driver.stop()
         running.transport.close()
+        if not running.driver.failed:
+            running.complete_snapshot(write_until)
         # Only a learner may discard its journal. Check that again with the final status, because
         # the replica may have become a voter before its driver stopped.
         if discard_journal and lacks_many(last):
@@ -408,6 +414,7 @@ class ReplicaHandle:
     def leave(self, timeout_ms: float = LEAVE_MS) -> None:
         """Transfer the leadership at SIGTERM. Returns once this replica no longer leads, at once if
         it is the only voter, or after the timeout."""
+        self._stop_by = self._clock.now_ms() + STOP_MS
         running = self._running
         if running is None:
             return
@@ -427,10 +434,12 @@ class ReplicaHandle:
         return True
 
     def close(self) -> None:
-        """Stop the replica and its background threads when the process exits."""
+        """Stop the replica and its background threads when the process exits. After `leave`, also
+        complete its snapshot, so that the next start replays few entries."""
         self.gauge_ticker.stop()
         self.marker_ticker.stop()
-        self.shutdown()
+        with self._changing:
+            self._shutdown(write_until=self._stop_by)
         self._activity.close()
 
 
@@ -558,9 +567,10 @@ def _assemble[Machine: StateMachine](
             sentence = announce(core.replica.applied, failure, transport.server.streams())
         leave_at_once(sentence, exit_code)
 
+    journal = DelayedJournal(opened.journal, faults, SYSTEM, folder.folder / JOURNAL)
     driver = Driver(
         driven,
-        DelayedJournal(opened.journal, faults, SYSTEM, folder.folder / JOURNAL),
+        journal,
         SYSTEM,
         metrics,
         activity.write,
@@ -588,7 +598,10 @@ def _assemble[Machine: StateMachine](
         raise
     state = core.replica
     keeps_up = partial(gauges.keeps_up, state)
-    return Running(folder, driver, transport, keeps_up, lambda: (state.group, state.applied))
+    complete = partial(complete_snapshot, core.applier, journal, SYSTEM)
+    return Running(
+        folder, driver, transport, keeps_up, lambda: (state.group, state.applied), complete
+    )
 
 
 def _data_folder(

@@ -7,7 +7,8 @@ import shutil
 import threading
 import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -27,6 +28,7 @@ from emporium.core.ops.config.settings import CatalogSettings, read
 from emporium.core.ops.files import JOURNAL
 from emporium.core.ops.lifecycle import Lifecycle
 from emporium.core.replication.effects import Persist
+from emporium.core.replication.snapshots import write_queue
 from emporium.core.storage.journal import Journal
 from emporium.core.storage.row_table import RowsOfFile
 from emporium.editions import find_edition
@@ -275,6 +277,25 @@ def test_the_only_replica_leaves_at_once(tmp_path: Path, caplog: pytest.LogCaptu
         assert "WARNING" not in caplog.text
     finally:
         group.stop(0)
+
+
+@pytest.mark.parametrize("sigterm", [True, False])
+def test_only_a_graceful_stop_completes_the_snapshot(tmp_path, monkeypatch, sigterm):
+    """The running replica would take hours for it."""
+    monkeypatch.setattr(write_queue, "SPREAD_MS", 1e7)
+    monkeypatch.setattr(write_queue, "_MAX_UNIT_MS", 1e7)
+    core = CatalogSettings.core
+    monkeypatch.setattr(CatalogSettings, "core", lambda *of: replace(core(*of), write_units=1))
+    with running(tmp_path, 1, EMPORIUM_SNAPSHOT_ENTRIES="20") as group:
+        only = group.settled()
+        for number in range(45):
+            group.restock(number)
+        applied = only.status()["applied"]
+        if sigterm:
+            only.leave()
+    with closing(Journal(tmp_path / "0")) as journal:
+        snapshot = journal.open().snapshot
+    assert (snapshot is not None and snapshot.index == applied) == sigterm
 
 
 def test_a_damaged_row_makes_a_running_replica_a_learner(

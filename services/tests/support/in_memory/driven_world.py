@@ -200,7 +200,11 @@ def handled(world: World, threads: int = 4) -> Iterator[ReplicaHandle]:
         driver.start(world)
         streams: Any = Streams(world.happened)
         folder: Any = Folder(world.happened)
-        return Running(folder, driver, streams)
+        return Running(folder, driver, streams, complete_snapshot=complete_snapshot)
+
+    def complete_snapshot(until: float) -> None:
+        if until > SYSTEM.now_ms():
+            world.happened.append("snapshot")
 
     lines: Any = Lines()
     handle = ReplicaHandle(

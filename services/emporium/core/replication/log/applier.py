@@ -15,7 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from emporium.core.replication import messages as m
-from emporium.core.replication.effects import Durable
+from emporium.core.replication.effects import Durable, Persist
 from emporium.core.replication.feature_levels import levels, unsupported
 from emporium.core.replication.log.log import Log
 from emporium.core.replication.log.log_writer import raise_fence
@@ -224,6 +224,19 @@ class Applier:
         queue.write(self.replica.settings.write_units)
         self.write_due = queue.due
         return bool(queue.piece or queue.collected or self.machine.rows.waiting)
+
+    def final_writes(self) -> Iterator[Persist | None]:
+        """Complete the snapshots that are under way or due, without pauses, after the core's last
+        step. Each iteration is as bounded as a step, and yields its transaction, if it has one. The
+        caller must write that before it continues, and may stop at any point."""
+        queue = self._queue
+        while (queue.piece or self._snapshot_due()) and not self.replica.gets_state:
+            self.outbox.begin()
+            self.begin_step()
+            self.persisted()
+            queue.due = self.replica.now
+            self.write_state(at_once=False)
+            yield self.outbox.effects.persist
 
     def persisted(self) -> None:
         """Release the rows of the last step's transaction from memory, now that it is written."""

@@ -563,6 +563,24 @@ def test_leaving_waits_until_the_leader_is_given_away() -> None:
     handle.leave()  # nothing to do any more
 
 
+@pytest.mark.parametrize("raises", [False, True])
+def test_a_stop_writes_its_snapshot_after_closing_the_port_unless_a_step_has_failed(raises):
+    """Peers detect the stop at once. A half-applied entry must not reach the disk."""
+    world = World()
+
+    def react(events, _effects):
+        if ShutDown() in events:
+            if raises:
+                raise RuntimeError("an impossible state")
+            world.seen["leading"] = False
+
+    world.react = react
+    with handled(world) as handle:
+        handle.leave(10_000)
+    assert world.happened[0] == "port closed"
+    assert ("snapshot" in world.happened) != raises
+
+
 def test_parts_say_good_bye_once_and_one_that_fails_keeps_no_other_from_it() -> None:
     """The order: leave as registered, stop in reverse."""
     said: list[str] = []

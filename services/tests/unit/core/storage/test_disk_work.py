@@ -6,9 +6,12 @@ from contextlib import closing
 from hashlib import sha256
 from itertools import pairwise
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
+from emporium.core.node.final_snapshot import complete_snapshot
+from emporium.core.ops.clock import ManualClock
 from emporium.core.ops.files import JOURNAL
 from emporium.core.replication import messages as m
 from emporium.core.replication.effects import Persist
@@ -257,6 +260,47 @@ def test_entries_do_not_wait_for_a_large_snapshot(tmp_path):
         for command in "0 0 100", "1 1 0", "":
             replica.step(command)
         assert (replica.state.snapshot, replica.machine.rows.length) == (None, 1)
+
+
+def stop_after_a_burst(directory, transactions):
+    """Stop with one snapshot under way and another due, and time for this many transactions.
+    Returns the number of entries that the next start replays."""
+    directory.mkdir()
+    replica, clock = Replica(directory, snapshot_entries=3), ManualClock()
+
+    def write(persist):
+        clock.advance(1)
+        replica.journal.write(persist)
+
+    with closing(replica.journal):
+        for command in ["40 2 2"] * 8 + [""]:
+            replica.step(command, ms=0)
+        complete_snapshot(replica.applier, SimpleNamespace(write=write), clock, transactions)
+    assert clock.now_ms() <= transactions
+    replica = Replica(directory)
+    with closing(replica.journal):
+        replayed = replica.state.log.last_index - replica.state.applied
+        while replica.state.applied < replica.state.log.last_index:
+            replica.step()
+        replica.check(320, 2)
+    return replayed
+
+
+def test_a_stop_completes_the_snapshots_and_may_end_after_any_transaction(tmp_path):
+    """Its time may run out, or a kill may end it."""
+    replayed = [stop_after_a_burst(tmp_path / str(count), count) for count in range(10)]
+    assert replayed == sorted(replayed, reverse=True)
+    assert (replayed[0], len(set(replayed)), replayed[-1]) == (8, 3, 0)
+
+
+def test_a_stop_survives_a_journal_that_fails(tmp_path, caplog):
+    """The replica must still close its data directory."""
+    replica = Replica(tmp_path, snapshot_entries=1)
+    with closing(replica.journal):
+        replica.step("500 1 0")
+        replica.step()
+    complete_snapshot(replica.applier, replica.journal, ManualClock(), 1)
+    assert [each.levelname for each in caplog.records] == ["WARNING"]
 
 
 class Disk:
