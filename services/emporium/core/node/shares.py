@@ -7,7 +7,9 @@ cost arises later, when every replica applies it, so timing its handler would mi
 writes are therefore admitted by size (order lines or items), and hold their slot (a "turn") until
 they commit.
 
-While no small orders arrive, reads and large writes may use all of the replica's time.
+While no small orders arrive, reads and large writes may use all of the replica's time. In a light
+sale, reads also use the time between orders, which is *idle*. An order must wait for the read that
+is running, so only reads that work in short parts may do that.
 """
 
 import math
@@ -33,6 +35,13 @@ SHARE: Final = 0.25
 """The fraction of time that all kinds together may use while orders are arriving."""
 # Small orders count as still arriving for this long after the last small order.
 SELLING_MS: Final = 1_000.0
+ORDER_MS: Final = 5.0
+"""The time that each small order reserves. The reservations add up, to at most `SELLING_MS`, so no
+time is idle from 200 orders a second on."""
+IDLE_DEBT_MS: Final = 4.0
+"""Idle time cancels a negative credit of up to this size. A longer read must first wait for its
+share."""
+_IDLE_STEP_MS: Final = 1.0  # how far a kind may overdraw its credit in an idle step
 MAX_DEBT_MS: Final = 250.0
 """Limits a negative credit. Otherwise a pause of the process during a request would count as work,
 and block that request kind for a long time."""
@@ -62,13 +71,15 @@ class Shares:
 
     def __init__(self, max_lines: int) -> None:
         self._kinds: dict[type, _Kind] = {}  # only kinds with less than their full credit
-        self._ticked = self._selling_until = self._rest_until = -math.inf
+        self._ticked = self._selling_until = self._idle_from = self._rest_until = -math.inf
         self._turns: deque[_Turn] = deque()
         self._max_lines, self._waiting_lines, self._running_lines = max_lines, 0, 0
 
-    def selling(self, context: Context) -> None:
-        """Note that small orders are arriving."""
+    def selling(self, context: Context, orders: int = 1) -> None:
+        """Note that this many small orders have arrived."""
         self._selling_until = context.now + SELLING_MS
+        reserved = max(self._idle_from, context.now) + orders * ORDER_MS
+        self._idle_from = min(reserved, self._selling_until)
 
     def tick(self, context: Context, pending: PendingRequests) -> None:
         """Replenish the credits, and resume queued work."""
@@ -76,7 +87,14 @@ class Shares:
             gained_ms = (context.now - self._ticked) * self._rate(context.now)
             for name, kind in tuple(self._kinds.items()):
                 kind.credit_ms = min(kind.credit_ms + gained_ms, STEP_MS)
-                while kind.waiting and kind.credit_ms > 0:
+                floor_ms = 0.0
+                if (
+                    kind.waiting
+                    and context.now >= self._idle_from
+                    and kind.credit_ms > -IDLE_DEBT_MS
+                ):
+                    kind.credit_ms, floor_ms = max(kind.credit_ms, 0.0), -_IDLE_STEP_MS
+                while kind.waiting and kind.credit_ms > floor_ms:
                     self._spend(context, kind, kind.waiting.popleft()[1])
                 if kind.credit_ms == STEP_MS:
                     del self._kinds[name]
@@ -96,7 +114,8 @@ class Shares:
         due = math.inf
         for kind in self._kinds.values():
             if kind.waiting:
-                due = min(due, self._ticked + (1 - kind.credit_ms) / self._rate(self._ticked))
+                idle_at = max(self._idle_from, self._reaches(kind, 1 - IDLE_DEBT_MS))
+                due = min(due, self._reaches(kind, 1), idle_at)
         if self._turns:
             due = min(due, self._turns[0].until, self._turn_at(self._turns[0].lines))
         return due
@@ -124,6 +143,10 @@ class Shares:
         began = stopwatch()
         work()
         kind.credit_ms = max(kind.credit_ms - (stopwatch() - began), -MAX_DEBT_MS)
+
+    def _reaches(self, kind: _Kind, credit_ms: float) -> float:
+        """The time at which the kind has this credit."""
+        return self._ticked + max(credit_ms - kind.credit_ms, 0) / self._rate(self._ticked)
 
     def _rate(self, now: float) -> float:
         if now >= self._selling_until:

@@ -244,6 +244,8 @@ class CatalogService(HasReaders):
         self._push_clock = context.clock
         asked = [_asked(each) for each in pushed.messages if isinstance(each, PushedWrite)]
         prefetch_safely(self.state.prefetch, asked)
+        if asked:
+            self._shares.selling(context, len(asked))
         for message in pushed.messages:
             if isinstance(message, PushedWrite):
                 self._start_attempt(context, pushed, message)
@@ -270,8 +272,9 @@ class CatalogService(HasReaders):
         if self._archive is not None:
             self._archive.tick(context)
         if self._orders_seen != state.orders_seen:
+            # A leader has counted the orders when they arrived.
+            self._shares.selling(context, 0 if leading else state.orders_seen - self._orders_seen)
             self._orders_seen = state.orders_seen
-            self._shares.selling(context)
         self._pending.tick(context)
         if self._batcher.open:
             # Propose the limits of the rejection tables ahead of the orders that could exceed them.

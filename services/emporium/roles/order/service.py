@@ -189,8 +189,8 @@ class OrderService(Prefetching):
         # A follower takes newly recorded rows as a sign that orders are arriving. It tells the
         # scheduler (`_shares`), which then limits the time spent on reads.
         if self._leadership is None and self._watermark != self.state.watermark:
+            self._shares.selling(context, self.state.watermark - self._watermark)
             self._watermark = self.state.watermark
-            self._shares.selling(context)
         self._pending.tick(context)
         self._submissions.tick(context)
         if self._leadership is not None:
