@@ -1,12 +1,12 @@
 """Lists order numbers by reference, item and state, so that a search reads only its own orders.
 
 The index is not replicated state, and purchases do not maintain it. Searches extend it, so the
-first search after a replica's start reads every ledger row. An order takes 1 byte for its states,
-4 for each ordered item, and 8 for a reference.
+first search after a replica's start reads every ledger row. An order takes 2 bytes, 4 more for each
+ordered item, and 4 for a reference.
 """
 
 from array import array
-from bisect import bisect_left, bisect_right, insort
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
@@ -36,8 +36,7 @@ MAX_EXAMINED: Final = 16_384
 """The most order numbers that one call of `candidates` examines."""
 _BITS: Final = {HELD: 1, CONFIRMED: 2, CANCELLED: 4, EXPIRED: 8}
 """An order has the bit of every state that it has entered. A later state has a higher bit."""
-_BUCKETS: Final = 4_096
-_NUMBER_BITS: Final = 32
+_BUCKETS: Final = 16_384
 
 
 def is_indexed(wanted: OrderFilter) -> bool:
@@ -52,9 +51,11 @@ class OrderIndex:
         self.ledger, self._rows = ledger, 0
         self._states = bytearray(1)  # by order number
         self._items = defaultdict[str, array[int]](partial(array, "I"))
-        # A dict with an entry for each reference would take 20 times the memory. Each bucket has
-        # sorted entries instead: a reference's 32-bit hash, followed by an order number.
-        self._references = defaultdict[int, array[int]](partial(array, "Q"))
+        # A dict with an entry for each reference would take 30 times the memory. Instead, a
+        # reference's hash selects a bucket of order numbers, and another byte of it is the order's
+        # tag. Among ten million references, about two others have the same bucket and tag.
+        self._references = defaultdict[int, array[int]](partial(array, "I"))
+        self._tags = bytearray(1)  # by order number
 
     def extend(self, position: int) -> bool:
         """Add the next rows up to row `position`, with bounded work. Returns whether the index has
@@ -78,20 +79,26 @@ class OrderIndex:
         """Up to `count` of the order numbers `among` that may have matched at row `position`, which
         the index must have. Also returns the number at which the search continues."""
         allowed, found = self._allowed(wanted.state, position), list[int]()
-        for examined, number in enumerate(self._numbers(wanted, among)):
+        if reference := _reference_of(wanted):
+            bucket, tag = _place_of(reference)
+            numbers: Iterable[int] = _listed(self._references.get(bucket, ()), among)
+        else:
+            numbers, tag = self._with_items(wanted.items, among), None
+        for examined, number in enumerate(numbers):
             if len(found) == count or examined == MAX_EXAMINED:
                 return found, number
-            if self._states[number] in allowed:
+            if self._states[number] in allowed and (tag is None or tag == self._tags[number]):
                 found.append(number)
         return found, among.stop
 
     def _add(self, placed: OrderChange) -> None:
         self._states.append(0)
+        self._tags.append(0)
         for line in ordered_lines(placed):
             self._items[line.item].append(placed.number)
         if reference := order_attributes(placed).reference:
-            bucket, base = _place_of(reference)
-            insort(self._references[bucket], base + placed.number)
+            bucket, self._tags[placed.number] = _place_of(reference)
+            self._references[bucket].append(placed.number)
 
     def _allowed(self, state: str, position: int) -> set[int]:
         """The values in `_states` of the orders that may have had `state` at row `position`."""
@@ -102,13 +109,10 @@ class OrderIndex:
             return {each for each in values if each & _BITS[state]}
         return set(range(_BITS[state], 2 * _BITS[state]))
 
-    def _numbers(self, wanted: OrderFilter, among: range) -> Iterable[int]:
-        if reference := _reference_of(wanted):
-            bucket, base = _place_of(reference)
-            return _listed(self._references.get(bucket, ()), among, base)
-        if not wanted.items:
+    def _with_items(self, items: Sequence[str], among: range) -> Iterable[int]:
+        if not items:
             return among
-        lists = [_listed(self._items.get(item, ()), among) for item in wanted.items]
+        lists = [_listed(self._items.get(item, ()), among) for item in items]
         return (number for number, _ in groupby(merge(*lists, reverse=among.step < 0)))
 
 
@@ -117,13 +121,13 @@ def _reference_of(wanted: OrderFilter) -> str:
 
 
 def _place_of(reference: str) -> tuple[int, int]:
-    """A reference's bucket, and the value to which its entries add their order number."""
+    """A reference's bucket and tag."""
     hashed = crc32(reference.encode())
-    return hashed % _BUCKETS, hashed << _NUMBER_BITS
+    return hashed % _BUCKETS, hashed >> 24
 
 
-def _listed(entries: Sequence[int], among: range, base: int = 0) -> Iterator[int]:
-    """The numbers `among`, in their order, for which the sorted `entries` have `base + number`."""
+def _listed(numbers: Sequence[int], among: range) -> Iterator[int]:
+    """Those of the sorted `numbers` that are in `among`, in the order of `among`."""
     low, high = sorted((among[0], among[-1]))
-    places = range(bisect_left(entries, base + low), bisect_right(entries, base + high))
-    return (entries[place] - base for place in places[:: among.step])
+    places = range(bisect_left(numbers, low), bisect_right(numbers, high))
+    return (numbers[place] for place in places[:: among.step])
