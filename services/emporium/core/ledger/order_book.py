@@ -50,6 +50,11 @@ PAGE_BYTES: Final = 128 * 1024
 # faster than reading the rows between them.
 _SKIPPED_ORDERS: Final = 32
 _CACHED_BATCHES: Final = 128
+# The records of small orders are cached, because a confirmation or cancellation reads its order up
+# to four times.
+_CACHED_PLACEMENTS: Final = 1_024
+_SMALL_ORDER_BYTES: Final = 1_024
+_ESTIMATES: Final = 4  # the number of probes that `row_of` estimates, before it bisects
 CACHED_UNITS: Final = 40_000
 """The maximum number of cached customer totals. They are cached because a cart needs them when it
 is proposed, checked, placed and released."""
@@ -88,6 +93,7 @@ class OrderBook:
         # caches its lookups here, and an entry is dropped when the owner is evicted from `_units`.
         self._stating: dict[_Owner, int] = {}
         self._batches: dict[int, tuple[LedgerEvent, Container[int]]] = {}  # by row
+        self._placements: dict[int, LedgerRecord] = {}  # by order number
 
     @property
     def chain(self) -> str:
@@ -97,8 +103,15 @@ class OrderBook:
 
     def placement(self, number: int) -> LedgerRecord | None:
         """The record that placed order `number`."""
-        ledger = self._ledger
-        return ledger.record(self.row_of(number)) if 0 < number <= ledger.orders else None
+        if not 0 < number <= self._ledger.orders:
+            return None
+        if (placed := self._placements.get(number)) is None:
+            placed = self._ledger.record(self.row_of(number))
+            if len(self._placements) >= _CACHED_PLACEMENTS:
+                self._placements.clear()
+            if payload_bytes(placed) <= _SMALL_ORDER_BYTES:
+                self._placements[number] = placed
+        return placed
 
     def latest(self, placed: LedgerRecord) -> LedgerRecord:
         """The record that gave an order its current state."""
@@ -230,6 +243,24 @@ class OrderBook:
                 missing = [each for each in missing if each not in ordered]
             self._units.update(dict.fromkeys(missing, 0))
             self._evict()
+
+    def prefetch_releases(self, numbers: Iterable[int]) -> None:
+        """Look up in bulk what cancelling these orders needs: their later states, and their
+        customers' totals. Large orders are skipped."""
+        keys, stated = list[str](), dict[_Owner, _Stated]()
+        for placed in filter(None, map(self.placement, numbers)):
+            if payload_bytes(placed) > _SMALL_ORDER_BYTES:
+                continue
+            change = order_change_of(placed)
+            for slot in LATER_SLOTS[change.state]:
+                keys.append(event_keys.of_transition(change.number, slot=slot))
+            for line in change.lines if change.customer else ():
+                if (owner := (change.customer, line.item)) not in self._units:
+                    stated[owner] = _Stated(placed.number, change, line)
+        self._ledger.rows.prefetch(keys)
+        stated |= self._stated_after({owner: each.row for owner, each in stated.items()})
+        self._units.update(self._current_units(stated))
+        self._evict()
 
     def release_units(
         self, holds: dict[int, OrderChange], open_holds: Container[int]
@@ -364,19 +395,22 @@ class OrderBook:
         return 0
 
     def row_of(self, number: int) -> int:
-        """The row of an existing order, by binary search on the rows' order counts. A row adds at
-        most one order, so a probe that is off by n orders is off by at least n rows."""
+        """The row of an existing order, by a search on the rows' order counts. A row adds at
+        most one order, so a probe that is off by n orders is off by at least n rows. The first
+        probes assume that the orders are spread evenly over the rows."""
         ledger = self._ledger
         if row := ledger.recent_row(number):
             return row
         low, high = number, number + ledger.length - ledger.orders
+        estimate, probes = number * ledger.length // ledger.orders, 0
         while low < high:
-            middle = (low + high) // 2
-            missing = number - ledger.orders_at(middle)
+            row = min(max(estimate, low), high - 1) if probes < _ESTIMATES else (low + high) // 2
+            missing = number - ledger.orders_at(row)
             if missing > 0:
-                low = middle + missing
+                low = row + missing
             else:
-                high = middle + missing
+                high = row + missing
+            estimate, probes = row + missing * ledger.length // ledger.orders, probes + 1
         return low
 
 

@@ -463,6 +463,8 @@ class CatalogState:
             self.rows.prefetch([each.request_id for each in new])
             if carts := [each for each in new if type(each) is not TakeStock]:
                 self.ordering.prefetch(carts)
+            if len(new) < len(requests):
+                self.ordering.prefetch_cancellations(requests)
 
     def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireBatch) -> Outcome:
         self._advance(command.stamp)

@@ -250,6 +250,13 @@ class Ordering:
             for item in self._inventory.with_used(line.item)
         )
 
+    def prefetch_cancellations(self, requests: Iterable[object]) -> None:
+        """Look up in bulk what the cancellations among `requests` need. In a large store, their
+        orders and customers are rarely cached."""
+        settlements = [each for each in requests if isinstance(each, SettleOrder)]
+        if numbers := [each.number for each in settlements if each.state == CANCELLED]:
+            self.book.prefetch_releases(numbers)
+
     def keys(self, items: Iterable[str]) -> tuple[str, ...]:
         """The cache entries that an order of these items invalidates."""
         return cache_keys([self._inventory[item] for item in dict.fromkeys(items)])
