@@ -53,6 +53,7 @@ MAX_STAGING_STEPS: Final = 64
 even if the tables change faster than they are encoded."""
 # The fixed cost of encoding a section, charged to `STAGE_CHARACTERS` on top of its length.
 _SECTION_CHARACTERS: Final = 8 * 1024
+_FINAL_STEPS: Final = 8  # a stopping replica's transaction has the writes of this many steps
 
 
 class Applier:
@@ -227,15 +228,15 @@ class Applier:
 
     def final_writes(self) -> Iterator[Persist | None]:
         """Complete the snapshots that are under way or due, without pauses, after the core's last
-        step. Each iteration is as bounded as a step, and yields its transaction, if it has one. The
+        step. Each iteration does bounded work, and yields its transaction, if it has one. The
         caller must write that before it continues, and may stop at any point."""
         queue = self._queue
         while (queue.piece or self._snapshot_due()) and not self.replica.gets_state:
             self.outbox.begin()
             self.begin_step()
             self.persisted()
-            queue.due = self.replica.now
             self.write_state(at_once=False)
+            queue.write(_FINAL_STEPS * self.replica.settings.write_units)
             yield self.outbox.effects.persist
 
     def persisted(self) -> None:

@@ -266,7 +266,7 @@ def stop_after_a_burst(directory, transactions):
     """Stop with one snapshot under way and another due, and time for this many transactions.
     Returns the number of entries that the next start replays."""
     directory.mkdir()
-    replica, clock = Replica(directory, snapshot_entries=3), ManualClock()
+    replica, clock = Replica(directory, snapshot_entries=3, write_units=16), ManualClock()
 
     def write(persist):
         clock.advance(1)
@@ -288,7 +288,7 @@ def stop_after_a_burst(directory, transactions):
 
 def test_a_stop_completes_the_snapshots_and_may_end_after_any_transaction(tmp_path):
     """Its time may run out, or a kill may end it."""
-    replayed = [stop_after_a_burst(tmp_path / str(count), count) for count in range(10)]
+    replayed = [stop_after_a_burst(tmp_path / str(count), count) for count in range(12)]
     assert replayed == sorted(replayed, reverse=True)
     assert (replayed[0], len(set(replayed)), replayed[-1]) == (8, 3, 0)
 
