@@ -85,14 +85,11 @@ class Shares:
         """Replenish the credits, and resume queued work."""
         if self._kinds:
             gained_ms = (context.now - self._ticked) * self._rate(context.now)
+            is_idle = context.now >= self._idle_from
             for name, kind in tuple(self._kinds.items()):
                 kind.credit_ms = min(kind.credit_ms + gained_ms, STEP_MS)
                 floor_ms = 0.0
-                if (
-                    kind.waiting
-                    and context.now >= self._idle_from
-                    and kind.credit_ms > -IDLE_DEBT_MS
-                ):
+                if is_idle and kind.waiting and kind.credit_ms > -IDLE_DEBT_MS:
                     kind.credit_ms, floor_ms = max(kind.credit_ms, 0.0), -_IDLE_STEP_MS
                 while kind.waiting and kind.credit_ms > floor_ms:
                     self._spend(context, kind, kind.waiting.popleft()[1])
