@@ -138,7 +138,7 @@ def _times(
 ) -> tuple[int | None, int | None]:
     """Return the times at which an order was confirmed and cancelled, each None if it was not."""
     change = order_change_of(latest)
-    stamps = {change.state: latest.stamp}
-    if change.previous == CONFIRMED:
+    stamps = {order_change_of(placed).state: placed.stamp, change.state: latest.stamp}
+    if change.previous == CONFIRMED and CONFIRMED not in stamps:  # a hold that was paid
         stamps = {order_change_of(each).state: each.stamp for each in book.history(placed)}
     return stamps.get(CONFIRMED), stamps.get(CANCELLED)
