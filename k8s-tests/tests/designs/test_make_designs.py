@@ -26,13 +26,15 @@ def make_designs(empty: Shop, tmp_path: Path) -> Iterator[MakeDesigns]:
     if empty.cluster.kind == CONTEXT:
         pytest.skip("requires a cluster that can load images")
 
+    context = empty.kubectl.text("config", "current-context").strip()
+
     def state() -> tuple[set[str], str]:
         objects = empty.kubectl.items("namespaces,persistentvolumes")
         return {each["metadata"]["name"] for each in objects}, empty.kubectl.text("config", "view")
 
     def make(options: str = "", stop_at: str = "", like: str = "bookstore") -> int:
         objects, kubeconfig = state()
-        command = ["make", "designs", f"LIKE={like}", f"CONTEXT={empty.kubectl.context}"]
+        command = ["make", "designs", f"LIKE={like}", f"CONTEXT={context}"]
         command.append(f"ARGS=--output={tmp_path} {options}")
         with started(
             command, cwd=ROOT, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
