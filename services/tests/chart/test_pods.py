@@ -193,6 +193,8 @@ def test_a_backup_is_placed_while_the_store_is_stopped(root: Path, tmp_path: Pat
     assert (len(stopped), len(placed), len(started)) == (2, 6, 2)
     assert max(stopped) < min(placed)
     assert max(placed) < min(started)
+    unmarked = [index for index, call in enumerate(calls) if call.endswith("-since-")]
+    assert len(unmarked) == 2 and max(started) < min(unmarked)
     waits = [call for call in calls if call.startswith("get pod ")]
     assert len(waits) == 2
     run(*pods("place", folder, ACCEPT), code=1)  # a second placement would undo later purchases

@@ -185,6 +185,17 @@ def test_a_repeated_restore_counts_the_loss_and_finishes(cluster, older, run):
     assert not any(map(replacing_since, map(RELEASE.statefulset, ("catalog", "order"))))
 
 
+def test_a_marker_that_stays_does_not_fail_the_restore(older, run, monkeypatch):
+    """The store sells again, so a repetition would drop new orders."""
+
+    def mark(_pods, _role, since):
+        if not since:
+            raise LocalError("the API server is away")
+
+    monkeypatch.setattr(Pods, "mark_replacing", mark)
+    assert "the API server is away" in run("restore", older, "--yes", *WHERE)
+
+
 @pytest.mark.parametrize("replica", ["catalog-2"])
 @pytest.mark.usefixtures("unfinished")
 def test_a_backup_during_an_unfinished_restore_has_the_earlier_sales(tmp_path, run):

@@ -543,12 +543,15 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
             state.writelines(line.encode() for line in lines[role])
             for number in range(len(states)):
                 yield pods.place(sets[role], number, state)
-    for role in parts:
-        pods.mark_replacing(role, "")
     for role, states in parts.items():
         pods.scale(role, len(states))
         _use_up(folder, role, len(states))
         yield f"{role}: starting {len(states)} replicas"
+    for role in parts:
+        try:
+            pods.mark_replacing(role, "")
+        except LocalError as error:  # the store is starting, so a repetition could drop new orders
+            yield f"warning: remove the annotation {_REPLACING} from {pods.store}-{role}: {error}"
     for role, states in parts.items():
         for number in range(len(states), GROUP_SIZES[-1]):
             # The restore has succeeded, so a failure to give this hint is not an error.
