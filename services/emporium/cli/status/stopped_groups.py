@@ -27,14 +27,14 @@ def with_causes(health: StoreHealth, release: Pods) -> StoreHealth:
 
 
 def _causes(release: Pods, sets: dict[str, dict[str, Any]]) -> Iterator[HealthProblem]:
-    if since := max(map(replacing_since, sets.values())):
+    stopped = {role: each for role, each in sets.items() if not each["spec"]["replicas"]}
+    if since := max(map(replacing_since, stopped.values()), default=""):
         text = f"the restore of {since} is unfinished"
         yield HealthProblem("unfinished_restore", (*sets,), None, text, CRITICAL, _UNFINISHED)
         return
-    for role, each in sets.items():
-        if not each["spec"]["replicas"]:
-            name, replicas = each["metadata"]["name"], group_size(each, role)
-            start = release.command("scale", "statefulset", name, f"--replicas={replicas}")
-            text = f"the StatefulSet {name} is scaled to 0"
-            remedy = f"Unless a recovery is under way, run `{shlex.join(start)}`."
-            yield HealthProblem("group_stopped", (role,), None, text, CRITICAL, remedy)
+    for role, each in stopped.items():
+        name, replicas = each["metadata"]["name"], group_size(each, role)
+        start = release.command("scale", "statefulset", name, f"--replicas={replicas}")
+        text = f"the StatefulSet {name} is scaled to 0"
+        remedy = f"Unless a recovery is under way, run `{shlex.join(start)}`."
+        yield HealthProblem("group_stopped", (role,), None, text, CRITICAL, remedy)

@@ -207,7 +207,9 @@ def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
         stopped = problems(0, {})
         assert [*stopped] == ["group_stopped"]
         assert "scale statefulset sale-order --replicas=1" in stopped["group_stopped"]
-        assert [*problems(0, {"emporium/replacing-data-since": "noon"})] == ["unfinished_restore"]
+        marked = {"emporium/replacing-data-since": "noon"}
+        assert [*problems(0, marked)] == ["unfinished_restore"]
+        assert "unfinished_restore" not in problems(1, marked)
     finally:
         cluster.store.launcher.start("order-0")
         wait_until_healthy(cluster.store)
