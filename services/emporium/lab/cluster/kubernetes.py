@@ -22,6 +22,7 @@ from signal import SIGKILL
 from typing import Any, Final, Protocol
 
 import requests
+from urllib3.exceptions import ProtocolError
 
 from emporium.admin.public_ports import PublicPorts
 from emporium.core.contracts.roles import GROUPS
@@ -220,16 +221,16 @@ class KubernetesCluster(HttpCluster):
         self._wait_gone(before)
 
     def _crash(self, name: str) -> None:
-        """Make a replica exit at once, which closes the connection without a response. After a
-        rejection or a timeout it may still run, so these raise FaultInjectionError."""
+        """Make a replica exit at once, which closes the connection without a response. After any
+        other outcome it may still run, so that raises FaultInjectionError."""
         try:
             self._fault(name, "POST", {"crash": True})
         except FaultInjectionError as error:
-            cause = error.__cause__
-            if isinstance(cause, requests.Timeout) or not isinstance(
-                cause, requests.ConnectionError
-            ):
-                raise
+            match error.__cause__:
+                # A failure to connect is a MaxRetryError instead.
+                case requests.ConnectionError(args=[ProtocolError(args=[_, ConnectionError()])]):
+                    return
+            raise
 
     def _delete(self, pod: str, uid: str, grace_s: int | None) -> None:
         """Delete a pod. A rejected retry counts as success, because an earlier attempt may have

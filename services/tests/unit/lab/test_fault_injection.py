@@ -8,6 +8,7 @@ import tarfile
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from http.client import BadStatusLine, RemoteDisconnected
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -15,6 +16,7 @@ from unittest.mock import Mock
 
 import pytest
 import requests
+from urllib3.exceptions import MaxRetryError, ProtocolError
 
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.public_ports import PLAIN, PublicPorts
@@ -181,7 +183,8 @@ def fake_cluster(
 @pytest.fixture(autouse=True)
 def fault_route(monkeypatch: pytest.MonkeyPatch) -> Mock:
     """The replicas' `/v1/faults`, which closes the connection, as in a crash."""
-    route = Mock(side_effect=requests.ConnectionError())
+    closed = ProtocolError("Connection aborted.", RemoteDisconnected())
+    route = Mock(side_effect=requests.ConnectionError(closed))
     monkeypatch.setattr(port, "direct_request", route)
     return route
 
@@ -242,7 +245,15 @@ def test_only_signal_9_crashes_a_replica(tmp_path: Path, fault_route: Mock) -> N
 
 
 @pytest.mark.parametrize(
-    "outcome", [requests.ConnectTimeout(), requests.ReadTimeout(), Mock(ok=False, text="no token")]
+    "outcome",
+    [
+        requests.ConnectTimeout(),
+        requests.ReadTimeout(),
+        requests.exceptions.SSLError(),
+        requests.ConnectionError(MaxRetryError(Mock(), "/", socket.gaierror())),
+        requests.ConnectionError(ProtocolError("Connection aborted.", BadStatusLine("x"))),
+        Mock(ok=False, text="no token"),
+    ],
 )
 def test_a_replica_that_did_not_crash_is_not_deleted(
     tmp_path: Path, fault_route: Mock, outcome: object
