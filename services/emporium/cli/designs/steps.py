@@ -35,6 +35,7 @@ from emporium.local.modes import settings_of
 CLIENTS: Final = (1, 3, 5, 9)
 CUSTOMERS: Final = 5
 KILLS: Final = 2 * MIN_RUNS  # of followers and of leaders
+NO_HANDOVER: Final = "no killed leader handed over"
 IMAGES: Final = "images"
 EVALUATION, SWEEP = "evaluation.json", "sweep.json"
 
@@ -145,20 +146,23 @@ def caching_and_failures(
     result = site.measure(design, asked, asked.caches, store_delay_ms, console)
     writer.write_json(output / design / SWEEP, sweep_report.figures(result))
     sweep_report.draw(result, output / design / IMAGES)
-    return Outcome(sweep_checks(result), experiments(result, f"{design}/{IMAGES}"))
+    checks, blocks = sweep_checks(result), [*experiments(result, f"{design}/{IMAGES}")]
+    if all(check.name != NO_HANDOVER for check in checks):
+        blocks.append(Paragraph(f"Not judged: {NO_HANDOVER}. The logs lack a takeover's cause."))
+    return Outcome(checks, blocks)
 
 
 def sweep_checks(result: ParameterSweepResult) -> list[Finding]:
     """Check the clients' requests and orders, the replicas, and that the cache and the kills took
-    effect."""
+    effect. A handover is ruled out only if the cause of every takeover is known."""
     clients = CustomerReport.merged(result.reports)
     answered, orders, *errors = clients.lines()
     all_verified = 0 < clients.orders == clients.verified
     best = max(each.report.cached_share(LOOKUP) for each in result.points)
     leaders = [kill for kill in result.kills if kill.led]
-    crashed = bool(leaders) and all(kill.cause in (*DETECTED, "") for kill in leaders)
+    undetected = {kill.cause for kill in leaders} - {*DETECTED}
     causes = ", ".join(f"{kill.name}: {kill.cause or 'cause not logged'}" for kill in leaders)
-    return [
+    checks = [
         Finding("clients noticed no failure", clients.good, "; ".join([answered, *errors])),
         Finding("every order was read back correctly", all_verified, orders),
         *(
@@ -166,5 +170,8 @@ def sweep_checks(result: ParameterSweepResult) -> list[Finding]:
             for cache, finding in result.replicas.items()
         ),
         Finding("the cache served lookups", best > 0, f"hit rate up to {best:.0%}"),
-        Finding("a leader was killed, and did not hand over", crashed, causes),
+        Finding("a leader was killed", bool(leaders), ", ".join(kill.name for kill in leaders)),
     ]
+    if leaders and undetected != {""}:
+        checks.append(Finding(NO_HANDOVER, not undetected, causes))
+    return checks

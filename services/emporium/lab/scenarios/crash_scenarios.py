@@ -76,9 +76,11 @@ def _check_detected(context: ScenarioContext, victim: MemberStatus) -> None:
 
 def check_no_handover(context: ScenarioContext, leader: MemberStatus) -> None:
     """Check the cause that a killed leader's successor has logged, unless the log hides it."""
+    check = f"the other replicas detect the crash of {leader.name}"
     if cause := context.takeover_cause(leader):
-        check = f"the other replicas detect the crash of {leader.name}"
         context.check(check, cause in DETECTED, f"cause of the new leader: {cause}")
+    else:
+        context.result.skipped[check] = "the logs do not show the cause of the takeover"
 
 
 def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:

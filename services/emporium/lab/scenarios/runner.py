@@ -376,7 +376,7 @@ def _line(result: ScenarioResult) -> str:
     if bad or result.error:
         parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
     if result.skipped:
-        parts.append(f"not judged beside other clients: {'; '.join(result.skipped)}")
+        parts.append(f"not judged: {'; '.join(result.skipped)}")
     return ", ".join(parts)
 
 

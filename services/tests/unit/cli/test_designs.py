@@ -316,3 +316,13 @@ def test_each_fault_of_a_sweep_fails_one_check(changes: dict) -> None:
     result = ParameterSweepResult(asked, {}, points, [KILL], CLIENTS, {"frontend": GOOD})
     assert Outcome(steps.sweep_checks(result)).passed
     assert sum(not each.passed for each in steps.sweep_checks(replace(result, **changes))) == 1
+
+
+@pytest.mark.parametrize(("cause", "judged"), [("silence", True), ("", False)])
+def test_a_sweep_rules_out_a_handover_only_by_its_cause(cause: str, *, judged: bool) -> None:
+    """The store's log level may hide the cause."""
+    asked = ParameterSweep("toys", "", CustomerSettings())
+    points = [MeasuredPoint("frontend", 0, [CLIENTS])]
+    kills = [replace(KILL, cause="silence"), replace(KILL, cause=cause)]
+    checks = steps.sweep_checks(ParameterSweepResult(asked, {}, points, kills, CLIENTS, {}))
+    assert Outcome(checks).passed and any("hand" in each.name for each in checks) == judged

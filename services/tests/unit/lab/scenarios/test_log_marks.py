@@ -4,6 +4,7 @@ import dataclasses
 import threading
 from collections import Counter
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -155,3 +156,10 @@ def test_an_update_that_is_logged_twice_is_seen(tmp_path: Path) -> None:
         (result,) = runner.run(cluster, ["5"], tmp_path, lambda _line: None, QUICK).results
     failed = [found.name for found in result.checks if not found.passed]
     assert failed == ["golden log: catalog-1", "golden log: catalog-2"], result
+
+
+def test_a_hidden_cause_of_a_takeover_is_a_skip() -> None:
+    """The check neither passes nor vanishes."""
+    context = Mock(result=ScenarioResult(5, "primary-crash", ""), takeover_cause=lambda _: "")
+    crash_scenarios.check_no_handover(context, Mock())
+    assert context.result.skipped and not context.check.called
