@@ -41,9 +41,6 @@ _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries after this many characters. Each entry counts with the size of its
 command or of the rows that it creates, whichever is larger."""
-DEFERRED_ENTRIES: Final = 16
-DEFERRED_CHARACTERS: Final = 8 * 1024
-"""A follower may leave fewer committed entries and characters than these for a later step."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
 """A snapshot is due after applying this many characters, even if they were in few entries."""
 STAGE_CHARACTERS: Final = 1024 * 1024
@@ -67,9 +64,9 @@ class Applier:
         self._characters = 0  # the characters applied since the last snapshot
         self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
-        # The durability marker, a file next to the journal, records the last committed entry.
-        # Replayed or deferred entries up to `_marked` are not reported to it when they are applied,
-        # because that would lower the recorded index.
+        # The commit index at startup. The durability marker, a file next to the journal, records
+        # the last committed entry. Replayed entries up to `_marked` are not reported to the
+        # marker, because that would lower the recorded index.
         self._marked = 0
         self._queue = WriteQueue(replica, outbox)
         self._urgent = 0  # the index that a snapshot must reach as soon as possible
@@ -81,7 +78,6 @@ class Applier:
         """Reset the limit on how much this step may apply (`APPLY_CHARACTERS`)."""
         self._remaining = APPLY_CHARACTERS
         self._postponed = False  # whether this step has postponed the snapshot
-        self.deferring = False  # see `defer`
 
     # --- entries ---
 
@@ -92,28 +88,6 @@ class Applier:
         replica = self.replica
         behind = min(replica.commit, replica.durable) - replica.applied
         return 0 if behind and replica.gets_state else behind
-
-    def defer(self, *, urgent: bool) -> bool:
-        """Return whether a follower leaves the committed entries for a later step.
-
-        Unless they are `urgent`, it does so in a step that stores uncommitted entries. Applying
-        would delay the acknowledgement that the leader waits for, and several entries in a row are
-        applied faster. The durability marker gets the commit index at once (PROTOCOL 1.17).
-        """
-        replica, effects = self.replica, self.outbox.effects
-        backlog = replica.commit - replica.applied
-        self.deferring = (
-            not urgent
-            and effects.persist is not None
-            and max(replica.durable, replica.commit) < replica.log.last_index
-            and 0 < backlog < DEFERRED_ENTRIES
-            and replica.voters.changed_at(replica.commit) <= replica.applied
-            and backlog * len(replica.log.entry(replica.commit).command) < DEFERRED_CHARACTERS
-        )
-        if self.deferring and replica.commit > self._marked:
-            self._marked = replica.commit
-            effects.committed = (replica.commit, replica.log.chain_at(replica.commit))
-        return self.deferring
 
     def apply_committed(self) -> Iterator[tuple[m.Entry, Outcome | None]]:
         """Apply committed entries within the step's budget; a restart may leave a long backlog.

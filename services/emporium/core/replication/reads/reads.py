@@ -97,11 +97,6 @@ class Reads:
             self.outbox.answer(event.correlation_id, fx.UNAVAILABLE)
         return None
 
-    @property
-    def waiting(self) -> bool:
-        """Whether a read waits at this follower."""
-        return bool(self._at_backup)
-
     def _index(self) -> int:
         """The log index that a read arriving now must reflect."""
         return max(self.replica.commit, self.replica.noop_index)
