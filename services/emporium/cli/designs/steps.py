@@ -146,7 +146,8 @@ def caching_and_failures(
     result = site.measure(design, asked, asked.caches, store_delay_ms, console)
     writer.write_json(output / design / SWEEP, sweep_report.figures(result))
     sweep_report.draw(result, output / design / IMAGES)
-    checks, blocks = sweep_checks(result), [*experiments(result, f"{design}/{IMAGES}")]
+    checks = sweep_checks(result)
+    blocks: list[Block] = [*experiments(result, f"{design}/{IMAGES}")]
     if all(check.name != NO_HANDOVER for check in checks):
         blocks.append(Paragraph(f"Not judged: {NO_HANDOVER}. The logs lack a takeover's cause."))
     return Outcome(checks, blocks)
