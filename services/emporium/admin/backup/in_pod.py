@@ -42,19 +42,21 @@ COPIED = ("mark", "high-water-mark", JOURNAL, f"{JOURNAL}-wal", *_NOTES)
 yet."""
 
 
-def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
+def copy(
+    folder: Path, out: BinaryIO, *, overtaken: bool = True, earlier: Path | None = None
+) -> None:
     """Write a tar with the journal of a data directory, followed by its quarantined journals.
 
     Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, a
-    quarantined journal is also omitted once the live journal has caught up with it. Raises OSError
-    and sqlite3.Error.
+    quarantined journal is also omitted once the live journal has caught up with it. `earlier` is a
+    quarantined journal that takes the live journal's place. Raises OSError and sqlite3.Error.
     """
     live = (
         Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
     )
     with tarfile.open(fileobj=out, mode="w|") as tar:
-        _add(tar, folder, "")
-        kept, superseded = quarantined(folder, _connect)
+        _add(tar, earlier or folder, "")
+        kept, superseded = quarantined(folder, _connect, earlier=earlier)
         if superseded:
             _add_note(tar, SUPERSEDED, " ".join(sorted(superseded)))
         for old in kept:
@@ -71,7 +73,7 @@ def _copy_earlier(folder: Path, out: BinaryIO) -> None:
     names = filter(None, (SET_ASIDE.fullmatch(path.name) for path in folder.glob("set-aside-*")))
     last = max(names, key=lambda name: int(name[1]), default=None)
     is_pending = (folder / "restore").exists() and not (folder / JOURNAL).exists()
-    copy(folder / last[0] if last and is_pending else folder, out)
+    copy(folder, out, earlier=folder / last[0] if last and is_pending else None)
 
 
 def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:

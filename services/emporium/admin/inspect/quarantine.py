@@ -58,24 +58,28 @@ def outline(directory: Path, connect: Connect) -> Outline:
 
 
 def quarantined(
-    directory: Path, connect: Connect, *, interrupted: bool = False
+    directory: Path, connect: Connect, *, interrupted: bool = False, earlier: Path | None = None
 ) -> tuple[list[Outline], set[str]]:
     """Return the quarantined journals that are not superseded, oldest first, and the ids of the
     superseded groups.
 
     Pass `interrupted` if a `force-new` is unfinished. The state that it has written to `restore`
     may then be incomplete, so it supersedes nothing yet.
+
+    Pass `earlier`, the journal that a pending restore has quarantined, for the result from before
+    that restore.
     """
     names = (SET_ASIDE.fullmatch(path.name) for path in directory.glob("set-aside-*"))
     ordered = sorted(filter(None, names), key=lambda name: int(name[1]))
     found = [outline(directory / name[0], connect) for name in ordered]
+    found = [each for each in found if each.directory != earlier]
     noted = set[str]()
     with contextlib.suppress(OSError):
         noted.update((directory / SUPERSEDED).read_text("ascii", "replace").split())
     if not found:
         return [], noted
-    live = outline(directory, connect)
-    is_placed = not interrupted and (directory / "restore").exists()
+    live = outline(earlier or directory, connect)
+    is_placed = not (interrupted or earlier) and (directory / "restore").exists()
     current = [live] if live.digest or is_placed else _since_placement([*found, live], directory)
     groups = {each.group for each in current} - {""}
     kept = [each for each in found if each in current or each.group in groups]

@@ -3,10 +3,14 @@
 import io
 import subprocess
 import sys
+import tarfile
+
+import pytest
 
 from emporium.admin.backup import in_pod, pods
 from emporium.core.ops import files
 from emporium.core.storage.backup import read_journal
+from emporium.core.storage.data_folder import set_aside
 from emporium.core.storage.decimals_file import DECIMALS_FILE
 from emporium.core.storage.journal_failures import POISONED
 from emporium.core.storage.private_file import PRIVATE_FILE
@@ -29,6 +33,33 @@ def test_a_journal_is_copied_without_the_package(tmp_path):
         report, contents = read_journal(tmp_path / command)
         assert report.whole and report.last_index
         assert contents.durable() == read_journal(replica)[1].durable()
+
+
+@pytest.mark.parametrize("is_superseded", [False, True])
+def test_the_earlier_data_is_what_a_copy_had(tmp_path, monkeypatch, capsysbinary, is_superseded):
+    """It includes an older quarantined journal, unless an earlier restore has superseded that."""
+    folder = StoreFolder(tmp_path / "store")
+    write_store(folder, logs_with(3))
+    write_store(StoreFolder(tmp_path / "later"), logs_with(1))
+    replica = folder.replica("catalog-0")
+    set_aside(replica)
+    for path in StoreFolder(tmp_path / "later").replica("catalog-0").iterdir():
+        path.replace(replica / path.name)
+    if is_superseded:
+        (replica / "set-aside-1" / files.JOURNAL).write_text("of no known group")
+        (replica / "restore.used").touch()
+    monkeypatch.setenv("EMPORIUM_DATA_DIR", str(replica))
+
+    def journals(command):
+        assert in_pod.main([command]) == 0
+        with tarfile.open(fileobj=io.BytesIO(capsysbinary.readouterr().out)) as tar:
+            return [name for name in tar.getnames() if name.endswith((files.JOURNAL, POISONED))]
+
+    before = journals("copy")
+    assert len(before) == (1 if is_superseded else 2)
+    (replica / files.RESTORE).touch()
+    set_aside(replica)
+    assert journals("earlier") == before
 
 
 def test_its_file_names_are_those_of_a_replica():
