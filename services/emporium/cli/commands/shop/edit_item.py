@@ -5,7 +5,6 @@ import json
 import sys
 from typing import Any
 
-from emporium.cli.selection.advice import complete
 from emporium.cli.selection.options import add_routes
 from emporium.cli.selection.store_client import idempotency_key, operator_of, status_hint
 from emporium.cli.shared import item_changes, shop_output
@@ -20,6 +19,7 @@ from emporium.core.contracts.rules.attributes import ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.supply_rules import DEDUCT, with_defaults
 from emporium.core.ops.config.arguments import whole_number
+from emporium.core.ops.random_ids import new_request_id
 from emporium.local.errors import CommandLineError, LocalError
 
 MOST_PIECES = 1_000_000
@@ -148,19 +148,20 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
 
 def restock_item(arguments: argparse.Namespace, console: Console) -> int:
     """Add or remove units, and print the new stock."""
-    name, units = arguments.item, arguments.pieces
+    name, units, key = arguments.item, arguments.pieces, arguments.key or new_request_id()
+    retry = f"repeat the command with --key {key}, which cannot restock twice"
     with operator_of(arguments) as store:
         try:
             item_changes.review(arguments, console, store, [{"item": name, "restock": units}])
         except NoAnswerError as error:
-            raise LocalError(str(error), "nothing was changed; run the command again") from None
+            hint = retry if arguments.key else "nothing was changed; run the command again"
+            raise LocalError(str(error), hint) from None
         try:
-            item = store.change(name, restock=units, request_id=arguments.key)
+            item = store.change(name, restock=units, request_id=key)
         except KeyboardInterrupt:
-            Console(sys.stderr).line(complete("The stock may have changed; see `emporium items`."))
+            Console(sys.stderr).line(f"The stock may have changed; {retry}.")
             raise
         except NoAnswerError as error:
-            retry = f"repeat the command with --key {error.request_id}, which cannot restock twice"
             hints = status_hint(error.status, arguments), error.request_id and retry
             raise LocalError(str(error), "; ".join(filter(None, hints))) from None
         except RejectedError as error:

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from emporium import Client
 from emporium.cli.commands.shop import edit_item
 from emporium.cli.selection.store_client import operator_of
 from tests.support.fakes.gateway import forward, gateway, respond
@@ -47,3 +48,25 @@ def test_a_failure_before_the_write_says_that_nothing_changed(restock, monkeypat
     monkeypatch.setattr(edit_item, "operator_of", lambda arguments: operator_of(arguments, 0))
     errors = restock(respond(502), code=1).err
     assert "nothing was changed" in errors and "--key" not in errors
+
+
+def test_a_failed_repetition_does_not_deny_the_first_attempt(restock, monkeypatch):
+    """That attempt may have been applied, so the user must keep its key."""
+    monkeypatch.setattr(edit_item, "operator_of", lambda arguments: operator_of(arguments, 0))
+    errors = restock(respond(502), "--key", "k" * 16, code=1).err
+    assert "nothing was changed" not in errors and f"--key {'k' * 16}" in errors
+
+
+def test_an_interrupt_gives_the_key_for_a_safe_repetition(shop, restock, monkeypatch):
+    """Ctrl-C comes after the store has applied the restock."""
+    change, expected = Client.change, shop.store.stock["1"] + 5
+
+    def interrupted(*given, **named):
+        change(*given, **named)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Client, "change", interrupted)
+        [key] = re.findall(r"--key (\S+),", restock(forward(shop), code=130).err)
+    restock(forward(shop), "--key", key, code=0)
+    assert shop.store.stock["1"] == expected
