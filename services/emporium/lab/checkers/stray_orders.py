@@ -3,18 +3,24 @@
 An unknown key alone proves nothing, because other clients' orders have unknown keys too.
 """
 
+import math
+import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Final
 
 from emporium.admin.inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Order
 from emporium.lab.checkers.conservation import SHOWN
-from emporium.lab.checkers.history import OK, REFUSED, Operation
+from emporium.lab.checkers.history import OK, REFUSED, Operation, now_ns
 from emporium.lab.checkers.order_operations import RETRY
 
 NAME: Final = "no stray order"
+CLOCK_SKEW_S: Final = 0.1
+"""How far the store's clock may be from the client's. With a larger skew, a stray order can pass
+for another client's."""
 
 
 def terms_of(order: Order) -> tuple[str, int]:
@@ -25,16 +31,29 @@ def terms_of(order: Order) -> tuple[str, int]:
 
 @dataclass(slots=True)
 class OrderAttempts:
-    """What a client has tried to order, in quantities that other clients do not use."""
+    """What a client has tried to order and when, on terms that other clients rarely use."""
 
-    terms: set[tuple[str, int]] = field(default_factory=set)  # items with quantities
+    # By item and quantity: the Unix times between which each request was open.
+    periods: dict[tuple[str, int], list[tuple[float, float]]] = field(default_factory=dict)
     failed_keys: set[str] = field(default_factory=set)  # of requests that failed definitely
     # The terms of each request that may still take effect.
     undecided: list[tuple[str, int]] = field(default_factory=list)
 
+    def add(self, terms: tuple[str, int], invoked: int, returned: int | None) -> None:
+        """Record a request, with its times as in an `Operation`."""
+        offset = time.time_ns() - now_ns()
+        end = math.inf if returned is None else (returned + offset) / 1e9
+        self.periods.setdefault(terms, []).append(((invoked + offset) / 1e9, end))
+
     def may_have_caused(self, order: Order) -> bool:
-        """Whether the order has the key or the terms of an attempt."""
-        return order.request_id in self.failed_keys or terms_of(order) in self.terms
+        """Whether the order has the key of an attempt, or the terms of one that was open then."""
+        if order.request_id in self.failed_keys:
+            return True
+        periods = self.periods.get(terms_of(order), [])
+        if not order.committed_at:
+            return bool(periods)
+        at = datetime.fromisoformat(order.committed_at).timestamp()
+        return any(start - CLOCK_SKEW_S <= at <= end + CLOCK_SKEW_S for start, end in periods)
 
     def check(self, unacknowledged: Iterable[Order]) -> Finding:
         """Check that the attempts caused none of these orders, apart from one for each request

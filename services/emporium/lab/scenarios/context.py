@@ -7,7 +7,6 @@ actions. If that proof is missing, the verdict is "not shown" instead of "passed
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import product
 from pathlib import Path
 
 from emporium.admin.inspect.findings import Finding
@@ -50,10 +49,11 @@ class Options:
 
 @dataclass(slots=True)
 class OwnBooks:
-    """The items that a run buys instead of a shared bookstore's books, by the book's number."""
+    """The items that a run buys instead of a shared bookstore's books."""
 
-    needed: bool = False  # other clients have used the order routes
-    items: dict[str, str] = field(default_factory=dict)
+    needed: bool = False  # other clients have placed orders
+    items: dict[str, str] = field(default_factory=dict)  # the latest, by the book's number
+    created: list[str] = field(default_factory=list)
 
 
 class NotPossibleError(Exception):
@@ -94,12 +94,13 @@ class ScenarioContext(FaultRunner):
         self.assumed_untouched: dict[str, Collection[str]] = {}
         # By the name of a check: the item that other clients must not order during this scenario.
         self.assumed_unordered: dict[str, str] = {}
-        # For the order requests that the history lacks: what they asked for, and the paths of those
-        # that were served on an order route without creating an order.
         self.attempts = OrderAttempts()
+        # The paths of the requests that the history lacks, and that were served on an order route
+        # without creating an order.
         self.served_without_order: list[str] = []
         # By process, when the scenario began: the requests that could have created an order.
         self.order_requests_before: dict[tuple[str, str], int] = {}
+        self.orders_before = 0  # the number of orders when the scenario began
         self.processes_before: dict[str, str] = {}  # by the name of each replica
         self.books = OwnBooks()  # a run replaces it with one that its scenarios share
         # The status of each killed replica before the kill, by name.
@@ -159,9 +160,7 @@ class ScenarioContext(FaultRunner):
         sells = bool(shop_of(edition_of(frontends)).side)
         settings = self.options.load
         if self.options.shared:
-            settings = replace(settings, quantities=(OWN_QUANTITIES[0], OWN_QUANTITIES[-1]))
-            items = (*settings.items, settings.scarce_item)
-            self.attempts.terms.update(product(items, OWN_QUANTITIES))
+            settings = replace(settings, quantities=OWN_QUANTITIES)
         self.load = Load(
             frontends,
             self.recorder,

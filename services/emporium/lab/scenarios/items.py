@@ -14,9 +14,9 @@ LOAD_COPIES = 1_000_000
 LOAD_ITEMS = tuple(str(number) for number in range(101, 109))
 SCARCE_ITEM = "109"
 SCARCE_COPIES = 40
-OWN_QUANTITIES = (11, 12, 13)
-"""The load's quantities in a shared store. Simulated customers order at most ten units, so such an
-order is known to come from the load, whatever its idempotency key."""
+OWN_QUANTITIES = (17, 19, 23)
+"""The load's quantities in a shared store, except for the scarce item. People rarely order these,
+and simulated customers order at most ten units. Larger ones could sell out in a long run."""
 
 SEED_ITEMS = """\
 init,1,3,10,distributed systems,How to get a good grade in 677 in 20 minutes a day

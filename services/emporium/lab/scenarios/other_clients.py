@@ -1,7 +1,8 @@
 """Notices other clients of a shared store, and skips the checks that they make undecidable.
 
-A check is skipped only if it has failed and there is independent evidence of other clients. So on
-an idle store, every check applies.
+Most checks are skipped only if they have failed and there is independent evidence of other clients.
+Once others have placed an order, the bookstore's scenarios buy items of their own (`own_items`),
+and skip the golden logs without comparing them. On an idle store, every check applies.
 """
 
 import contextlib
@@ -75,12 +76,6 @@ def most_orders(context: ScenarioContext) -> int | None:
     served = sum(max(0, count - before.get(process, 0)) for process, count in now.items())
     own = len(context.served_without_order) + requests_without_order(context.recorder.operations())
     return served - own
-
-
-def notice_orders(context: ScenarioContext) -> None:
-    """Record whether others have used the order routes, in a scenario that has not used them."""
-    if context.options.shared and most_orders(context):
-        context.books.needed = True
 
 
 def traffic(context: ScenarioContext) -> Traffic:

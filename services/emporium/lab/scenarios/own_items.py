@@ -9,7 +9,7 @@ from emporium.client.http_client import Client, ReadItem, StoreError
 from emporium.contracts.activity import InitialItem
 from emporium.core.ops.random_ids import new_suffix
 from emporium.editions.files import parse_items
-from emporium.lab.scenarios import books, other_clients
+from emporium.lab.scenarios import books
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.items import (
     LOAD_COPIES,
@@ -19,6 +19,7 @@ from emporium.lab.scenarios.items import (
     load_items,
 )
 from emporium.lab.scenarios.post_run_checks import has_carts
+from emporium.lab.scenarios.store_audit import read_digests
 from emporium.lab.workload.recording import LoadSettings
 
 PREFIXES: Final = ("", "emporium-load-")
@@ -55,19 +56,21 @@ def book(context: ScenarioContext, number: str) -> str:
 
     A second order for a book could be a customer's purchase or the store's duplicate. So if other
     clients order too, this is a new item with the book's initial stock, provided that the store's
-    feature level can create items. Raises StoreError.
+    feature level can create items. Each scenario gets its own, so that others have little time to
+    find it. Raises StoreError and FaultInjectionError.
     """
-    other_clients.notice_orders(context)
+    if context.options.shared:
+        orders = max(each.length for each in read_digests(context, ["catalog"]))
+        context.books.needed |= orders > context.orders_before
     if not (context.books.needed and has_carts(context)):
         return number
-    if number not in context.books.items:
-        (like,) = (each for each in books.SEVEN.books if each.item == number)
-        item = f"TestBook{number}-{new_suffix()[:8]}"
-        with context.operator() as operator:
-            operator.create_item(item, price=like.price, stock=like.stock, topic=LOAD_TOPIC)
-        context.books.items[number] = item
-    context.attempts.terms.add((context.books.items[number], 1))
-    return context.books.items[number]
+    (like,) = (each for each in books.SEVEN.books if each.item == number)
+    item = f"TestBook{number}-{new_suffix()[:8]}"
+    with context.operator() as operator:
+        operator.create_item(item, price=like.price, stock=like.stock, topic=LOAD_TOPIC)
+    context.books.items[number] = item
+    context.books.created.append(item)
+    return item
 
 
 def _find(store: Client, item: str) -> ReadItem | None:

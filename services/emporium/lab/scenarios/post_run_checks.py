@@ -9,15 +9,16 @@ from functools import partial
 from emporium.admin.inspect.digests import AutomaticRestock, Digest
 from emporium.admin.inspect.findings import Finding
 from emporium.client.http_client import Client
-from emporium.client.orders import READ, RESTOCK, Order
+from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.lab.checkers import conservation, linearizability, stray_orders
 from emporium.lab.checkers.history import OK, Operation
-from emporium.lab.checkers.order_operations import Tally
+from emporium.lab.checkers.order_operations import RETRY, Tally, lines_of
 from emporium.lab.checkers.shop_feed import plain_part
 from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.lab.scenarios import other_clients
 from emporium.lab.scenarios.context import ScenarioContext
+from emporium.lab.scenarios.items import OWN_QUANTITIES
 from emporium.lab.scenarios.store_audit import Reading, StoreAudit, read_digests, replicas_equal
 
 SHOWN_VIOLATIONS = 3
@@ -38,7 +39,9 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> Digest:
             audit.feed.begin(store)
     if context.options.shared:  # first, so that the request of each later order is counted
         context.order_requests_before = other_clients.order_requests(context)
-    return _newest(read_digests(context, ["catalog"]))
+    before = _newest(read_digests(context, ["catalog"]))
+    context.orders_before = before.length
+    return before
 
 
 def _newest(digests: Sequence[Digest]) -> Digest:
@@ -50,9 +53,7 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
     `context`. `before` comes from `stock_before`."""
     history = context.recorder.operations()
     context.result.checks.append(replicas_equal(context))
-    # These precede the listing of the orders, which would count as order requests.
-    if all(each.kind == READ for each in history):
-        other_clients.notice_orders(context)
+    # This precedes the listing of the orders, which would count as order requests.
     surplus = _orders_without_request(context, before) if context.options.shared else 0
     carts = has_carts(context) or any("lines" in each.request for each in history)
     with context.operator() as store:
@@ -64,7 +65,9 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
     context.result.figures[CHECKED] = len(new)
     own = {each.request_id for each in history}
     unknown = [each for each in new if each.request_id not in own]
-    if context.attempts.terms:
+    if context.options.shared:
+        _add_attempts(context, unknown, audit.feed.edited)
+    if context.attempts.periods:
         context.result.checks.append(context.attempts.check(unknown))
     if context.options.shared:
         foreign = [each for each in unknown if not context.attempts.may_have_caused(each)]
@@ -76,10 +79,22 @@ def check_store(context: ScenarioContext, audit: StoreAudit, before: Digest) -> 
             context.check(REQUESTED, passed=False, detail=f"{surplus} too many")
             return
         context.books.needed |= bool(foreign)
-        _judge_unknown_orders(context, new, foreign, counted=surplus is not None)
-        other_clients.skip_disturbed_checks(
-            context, written - {*context.books.items.values()}, ordered
-        )
+        _judge_unknown_orders(context, new, foreign, counted=surplus is not None or not unknown)
+        other_clients.skip_disturbed_checks(context, written, ordered)
+
+
+def _add_attempts(context: ScenarioContext, unknown: Sequence[Order], edited: set[str]) -> None:
+    """Add the history's orders whose duplicates can be told from other clients' orders: those in
+    the load's quantities, and those of a test book that nobody else is known to use."""
+    attempts, books = context.attempts, {*context.books.created}
+    for each in context.recorder.operations():
+        if each.kind in (BUY, SELL, RETRY):
+            item, quantity, *_ = lines_of(each.request)[0]
+            if item in books or (item in context.options.load.items and quantity in OWN_QUANTITIES):
+                attempts.add((item, quantity), each.invoked, each.returned)
+    foreign = (each for each in unknown if not attempts.may_have_caused(each))
+    for book in books & (edited | {stray_orders.terms_of(each)[0] for each in foreign}):
+        attempts.periods.pop((book, 1), None)
 
 
 def _judge_unknown_orders(
@@ -95,6 +110,8 @@ def _judge_unknown_orders(
         context.result.skipped[REQUESTED] = why
     elif counted:
         context.check_cases(Finding(REQUESTED, passed=True, detail=""), new)
+    else:
+        context.result.skipped[REQUESTED] = "a frontend has restarted, and lost its request counts"
 
 
 def _orders_without_request(context: ScenarioContext, before: Digest) -> int | None:

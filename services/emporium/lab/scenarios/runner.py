@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from emporium.admin.inspect.digests import Digest
+from emporium.client.http_client import StoreError
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.terminal import plural
 from emporium.lab.checkers import history
@@ -331,7 +332,19 @@ def run(
             runs.clear()
         report.write(output_dir, "scenarios")
     keep_logs(cluster, output_dir / "operation_logs")
+    if own_books.created:
+        _take_off_sale(cluster, own_books.created, progress)
     return report
+
+
+def _take_off_sale(cluster: Cluster, items: Sequence[str], progress: Progress) -> None:
+    """A failure leaves the verdicts as they are."""
+    try:
+        with Store(cluster.frontends(), token=cluster.operator_token()) as operator:
+            for item in items:
+                operator.change(item, on_sale=False)
+    except (StoreError, FaultInjectionError) as error:
+        progress(f"{', '.join(items)} may still be on sale: {error}")
 
 
 def _is_named(scenario: Scenario, names: Sequence[str]) -> bool:

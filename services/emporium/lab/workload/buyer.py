@@ -24,6 +24,7 @@ from emporium.lab.scenarios.items import LOAD_ITEMS
 SHORT_HOLD_S: Final = 1
 LONG_HOLD_S: Final = 3_600
 MAX_LINES: Final = 3
+USUAL_QUANTITIES: Final = range(1, 11)
 MAX_STEP_DELAY_S: Final = 0.2
 LEVEL_POLL_S: Final = 0.5
 CLOSE_S: Final = 10.0
@@ -109,7 +110,7 @@ class Shopping:
     connect: Callable[[int, str], Client]  # takes the index of the first frontend, and a token
     record: Callable[[Operation], None]
     choose: Callable[[random.Random], str]  # picks an item
-    quantities: tuple[int, int]
+    quantities: Sequence[int]  # for `items`; any other item gets the usual quantities
     sell_share: float
     operator_token: Callable[[], str]
     features: StoreFeatures | None  # None: only plain purchases
@@ -153,12 +154,13 @@ class Buyer:
 
     def _new_order(self, plan: Plan) -> _OpenOrder:
         rng, shopping = self._rng, self._shopping
-        item, quantity = shopping.choose(rng), rng.randint(*shopping.quantities)
+        item = shopping.choose(rng)
+        quantity = rng.choice(shopping.quantities if item in shopping.items else USUAL_QUANTITIES)
         request: dict[str, Any]
         if plan.cart:
             others = [each for each in shopping.items if each != item]
             more = rng.sample(others, rng.randrange(0 if plan.hold_s else 1, MAX_LINES))
-            lines = [(each, rng.randint(*shopping.quantities)) for each in more]
+            lines = [(each, rng.choice(shopping.quantities)) for each in more]
             lines.insert(rng.randint(0, len(lines)), (item, quantity))
             request = {"lines": lines, "customer": self._name, "hold_seconds": plan.hold_s}
         else:

@@ -1,7 +1,7 @@
 """The background load: clients that buy and read items while a scenario breaks the store.
 
-Buyers order 1 to 10 units of items of the topic `load` (and sometimes of `SCARCE_ITEM`, which sells
-out). Each order is retried under its own idempotency key until its outcome is known. `_buyer` has
+Buyers order items of the topic `load`, and sometimes 1 to 10 units of `SCARCE_ITEM`, which sells
+out. Each order is retried under its own idempotency key until its outcome is known. `_buyer` has
 the mix of plain purchases, carts, holds and cancellations. If the edition allows selling, a
 fraction of the plain orders sell units back to the store. Readers read the same items. All
 operations are recorded. The choice of items, quantities and whether to buy or sell depends on a
@@ -22,7 +22,7 @@ from emporium.lab.checkers.history import REFUSED, UNKNOWN, Operation, Recorder
 from emporium.lab.cluster.port import wait_until
 from emporium.lab.downtime import Downtime
 from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
-from emporium.lab.workload.buyer import Buyer, Shopping, StoreFeatures
+from emporium.lab.workload.buyer import USUAL_QUANTITIES, Buyer, Shopping, StoreFeatures
 from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.store import ClientLog, Store
 
@@ -42,7 +42,7 @@ class LoadSettings:
     buy_pause_s: float = 0.02
     read_pause_s: float = 0.02
     deadline_s: float = 30.0  # for one purchase, including its retries
-    quantities: tuple[int, int] = (1, 10)  # minimum and maximum units per purchase
+    quantities: Sequence[int] = USUAL_QUANTITIES  # units per purchase, except for the scarce item
     sell_share: float = 0.3  # the fraction of plain orders that sell, if the edition allows it
     seed: int = 1
     items: tuple[str, ...] = LOAD_ITEMS

@@ -21,7 +21,7 @@ from emporium.lab.bench.course.stores import DEADLINES
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.faults.runner import DETECTED, FaultRunner
 from emporium.lab.report.results import PASSED
-from emporium.lab.scenarios import runner
+from emporium.lab.scenarios import own_items, purchase_scenarios, runner
 from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.needs import Needs
 from emporium.lab.scenarios.purchase_scenarios import BALANCED
@@ -166,8 +166,41 @@ def test_a_healthy_store_is_judged_beside_a_shopper(design, tests, skipped, tmp_
 
 
 @pytest.mark.long
-def test_an_idle_shared_bookstore_sells_its_own_books(tmp_path: Path) -> None:
-    """The tests' own requests are not mistaken for those of other clients."""
+@pytest.mark.parametrize(
+    "disturb",
+    [lambda other, book: other.change(book, restock=1000), lambda other, book: other.buy(book, 2)],
+    ids=["restock", "order"],
+)
+def test_others_may_use_a_test_book(disturb, tmp_path: Path, monkeypatch) -> None:
+    """Their single unit is then not taken for a duplicate. The book goes off sale afterwards."""
+    create, books = own_items.book, []
+
+    def book(context, number):
+        with context.operator() as other:
+            assert other.buy("4")
+            books.append(create(context, number))
+            disturb(other, books[0])
+            other.buy(books[0])
+        return books[0]
+
+    monkeypatch.setattr(own_items, "book", book)
+    with store_of("bookstore", tmp_path) as cluster, Client(cluster.frontends()) as client:
+        report = runner.run(cluster, ["buy"], tmp_path, print, Options(shared=True))
+        assert report.passed, report.to_text()
+        assert books != ["1"] and not client.lookup(books[0]).on_sale
+
+
+@pytest.mark.long
+def test_an_idle_shared_bookstore_sells_its_own_books(tmp_path: Path, monkeypatch) -> None:
+    """Neither the tests' own requests nor a read of the orders pass for other clients' orders."""
+    begin = purchase_scenarios.begin
+
+    def read_and_begin(context):
+        with context.operator() as other:
+            other.orders()
+        return begin(context)
+
+    monkeypatch.setattr(purchase_scenarios, "begin", read_and_begin)
     with store_of("bookstore", tmp_path) as cluster:
         report = runner.run(cluster, ["1-4"], tmp_path, print, Options(shared=True))
     assert report.passed, report.to_text()

@@ -24,8 +24,8 @@ from emporium.lab.scenarios.transcript import FRONTEND
 
 STOCK: Final = 1000
 SMALL, MEDIUM, LARGE = 31, 37, 41
-"""The quantities that the tests order. They are unusual, so that an order for one of them is known
-to come from a test, whatever its idempotency key."""
+"""The quantities that the tests order. They are unusual, so that an order for one of them during a
+test's request is known to come from that request, whatever its idempotency key."""
 PRICE: Final = 999
 TIMEOUT_S: Final = 30.0
 SHOWN_CHARACTERS: Final = 400
@@ -170,8 +170,9 @@ class Customer:
         if key:
             invoked = self._invoked.setdefault(key, invoked)
         attempts = self._context.attempts
-        attempts.terms.add((item, quantity))
         response = self.send("POST", path, self.formats.order_body(item, quantity, side), to=to)
+        is_settled = 0 < response.status < requests.codes.server_error
+        attempts.add((item, quantity), invoked, history.now_ns() if is_settled else None)
         if number := response.parsed(self.formats.number_in):
             request = {"item": item, "quantity": quantity, "side": side}
             outcome = Recorded(
@@ -180,7 +181,7 @@ class Customer:
             self._context.recorder.record(
                 order_operations.operation("Client0", side, request, invoked, outcome)
             )
-        elif 0 < response.status < requests.codes.server_error or response.error.get("definite"):
+        elif is_settled or response.error.get("definite"):
             self._context.served_without_order.append(path)
         elif not key:  # with a key, the test repeats the request
             attempts.undecided.append((item, quantity))

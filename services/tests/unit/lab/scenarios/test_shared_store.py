@@ -1,13 +1,18 @@
 """Verdicts beside other clients, on the fake store, which has no event feed."""
 
 import dataclasses
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from emporium import Client
+from emporium import Client, Order
+from emporium.lab.checkers.history import now_ns
+from emporium.lab.checkers.stray_orders import OrderAttempts
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.lab.scenarios import purchase_scenarios, runner
-from emporium.lab.scenarios.items import LOAD_ITEMS
+from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
+from emporium.lab.scenarios.post_run_checks import REQUESTED
+from emporium.lab.workload import recording
 from tests.support.fakes import fake_replicas, fake_store
 from tests.support.fakes.fake_cluster import FakeCluster
 from tests.support.other_clients import other_clients, plain_round
@@ -76,3 +81,41 @@ def test_a_customer_who_takes_the_scenarios_book_fails_no_check(tmp_path):
         report = runner.run(cluster, [], tmp_path, lambda _line: None, options, known)
     assert report.passed, report.to_text()
     assert "three clients win, one loses" in report.results[0].skipped
+
+
+def test_a_customer_may_order_a_dozen_of_a_load_item(tmp_path):
+    """The scarce item still sells out."""
+    options = dataclasses.replace(SHARED, purchases=20, settle_s=1)
+    with FakeCluster.open() as cluster, Client(cluster.frontends()) as customer:
+
+        def buy(_context):
+            assert all(customer.buy(LOAD_ITEMS[0], quantity) for quantity in (11, 12, 13))
+            customer.buy(SCARCE_ITEM, customer.lookup(SCARCE_ITEM).stock - 5)
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(recording, "SCARCE_SHARE", 0.9)
+                cluster.wait_until(lambda: not customer.lookup(SCARCE_ITEM).stock, 20, "sold out")
+
+        known = [runner.Scenario(1, "probe", buy, under_load=True)]
+        report = runner.run(cluster, [], tmp_path, lambda _line: None, options, known)
+    assert report.passed, report.to_text()
+
+
+@pytest.mark.parametrize(
+    ("quantity", "seconds", "is_stray"),
+    [(17, 1, True), (19, 1, False), (17, -60, False), (17, 60, False)],
+)
+def test_a_stray_order_has_the_terms_and_the_time_of_an_attempt(quantity, seconds, is_stray):
+    attempts, now = OrderAttempts(), now_ns()
+    attempts.add(("101", 17), now, now + 30 * 10**9)
+    at = datetime.now(UTC) + timedelta(seconds=seconds)
+    order = Order(1, "unknown", "101", quantity, "buy", committed_at=at.isoformat())
+    assert attempts.check([order]).passed != is_stray
+
+
+def test_lost_request_counters_are_reported(tmp_path, monkeypatch):
+    """A frontend loses them when it restarts."""
+    monkeypatch.setattr("emporium.lab.scenarios.other_clients.most_orders", lambda _: None)
+    with FakeCluster.open() as cluster, Client(cluster.frontends()) as customer:
+        known = [runner.Scenario(1, "probe", lambda _: customer.buy(LOAD_ITEMS[0]))]
+        report = runner.run(cluster, [], tmp_path, lambda _line: None, SHARED, known)
+    assert REQUESTED in report.results[0].skipped

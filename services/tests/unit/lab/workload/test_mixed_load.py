@@ -414,7 +414,7 @@ def test_a_buyer_who_leaves_cancels_a_hold_of_unknown_outcome(monkeypatch):
             connect=lambda _first, token: Store([cluster.url], token=token, retry_s=0.5),
             record=lambda _operation: None,
             choose=lambda _rng: LOAD_ITEMS[0],
-            quantities=(1, 1),
+            quantities=(1,),
             sell_share=0,
             operator_token=str,
             features=buyer_module.StoreFeatures([cluster.url]),
