@@ -2,7 +2,7 @@
 
 import contextlib
 import os
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
@@ -213,6 +213,8 @@ def export(
         has_orders = not isinstance(state.machine, CatalogState)
         ledger = source.sales.length, source.sales.chain, details
         if has_orders and ledger in order_files:
+            with _reading(source.name, progress):
+                deque(source.sales.rows.texts(), maxlen=0)  # raises for a corrupt row
             tables = [(each.name, _text_of(each)) for each in order_files[ledger]]
         else:
             tables = _tables_of(

@@ -88,23 +88,24 @@ def test_an_export_of_nothing_fails(folder):
     assert export(folder) == (1, {})
 
 
-def test_a_partial_export_fails_and_writes_the_other_replicas(folder, capsys):
+@pytest.mark.parametrize(("corrupt", "intact"), [(0, 1), (1, 0)])
+def test_a_partial_export_fails_and_writes_the_other_replicas(folder, capsys, corrupt, intact):
     """One journal is missing, and another has a corrupt row that is found while writing."""
     journals.write_store(folder, journals.logs_with(5))
     shutil.rmtree(folder.replica("catalog-1"))
-    journals.bring_to_disk(folder, "order-0")
-    journals.damage_row(folder, "order-0", 2)
+    journals.bring_to_disk(folder, f"order-{corrupt}")
+    journals.damage_row(folder, f"order-{corrupt}", 2)
     code, files = export(folder)
     assert code == 1
     assert {name.partition("/")[0] for name in files} == {
         "catalog0",
         "catalog2",
-        "order1",
+        f"order{intact}",
         "order2",
     }
     errors = capsys.readouterr().err
     assert "catalog-1" in errors
-    assert "order-0" in errors
+    assert f"order-{corrupt}" in errors
 
 
 def test_a_failed_write_keeps_the_previous_export(folder, monkeypatch):
