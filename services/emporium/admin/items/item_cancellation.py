@@ -116,6 +116,8 @@ class ItemCancellation:
         """Read the `_times` of the items' cancelled orders in bulk."""
         if any(each.state == CANCELLED for each in self._orders):
             for row in csv_rows(self._store, {"item": ",".join(self._items), "state": CANCELLED}):
+                if row["cancelled_at"] == "unknown":  # `_times` reads the order's history instead
+                    continue
                 times = {CONFIRMED: row["confirmed_at"], CANCELLED: row["cancelled_at"]}
                 self._histories[int(row["order"])] = {x: at for x, at in times.items() if at}
                 self._progress(f"Reading the times of {len(self._histories):,} orders")

@@ -1,6 +1,7 @@
 """Finds the items that use another item's stock, as ticket types use the seats of a hall."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import batched
 from typing import Final
 
 from emporium.admin.items.responses import require_field
@@ -9,13 +10,19 @@ from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, ReadItem
 
 _MAX_NAMED: Final = 25
+_ITEMS_A_REQUEST: Final = 25
 
 
 def read_users(store: Client, items: Sequence[str]) -> Iterator[ReadItem]:
-    """Yield the store's items that use any of up to 25 `items`. Raises StoreError."""
+    """Yield the store's items that use any of `items`, possibly twice. Raises StoreError."""
+    for some in batched(items, _ITEMS_A_REQUEST, strict=False):
+        yield from _read_pages(store, ",".join(some))
+
+
+def _read_pages(store: Client, uses: str) -> Iterator[ReadItem]:
     after = None
-    while items:
-        page = store.get(path_to("/v1/items", uses=",".join(items), after=after))
+    while True:
+        page = store.get(path_to("/v1/items", uses=uses, after=after))
         require_field(page, "items", "cannot list the related items")
         yield from map(item_from, page["items"])
         if not (after := page.get("next")):

@@ -10,6 +10,7 @@ import pytest
 from emporium import Client
 from emporium.admin.items import item_cancellation
 from emporium.admin.items.in_flight import in_flight
+from emporium.admin.items.item_users import read_users
 from emporium.cli.selection import store_client
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
@@ -243,6 +244,21 @@ def test_the_payers_cost_no_requests(shop, run, monkeypatch):
     monkeypatch.setattr(shop, "get", lambda path, *rest: paths.append(path) or get(path, *rest))
     assert len(run("cancel-item show --dry-run --json")["refunds"]) == 3
     assert sum(each.startswith("/v1/orders") for each in paths) == 1
+
+
+def test_an_unpaid_hold_gets_no_refund_if_the_list_lacks_the_times(shop, run, monkeypatch):
+    """A frontend omits them while it does not know the store's feature level."""
+    shop.cancel(shop.place_order({"show": 1}, "ada", 60).number)
+    row = {"order": "1", "confirmed_at": "unknown", "cancelled_at": "unknown"}
+    monkeypatch.setattr(item_cancellation, "csv_rows", lambda *_: [row])
+    assert run("cancel-item show --dry-run --json")["refunds"] == []
+
+
+def test_the_users_of_more_items_than_one_request_allows_are_found(shop):
+    names = [f"part-{n}" for n in range(30)]
+    shop.create_items([{"item": name, "price": 1, "stock": 1} for name in names])
+    shop.create_items([{"item": "kit", "price": 1, "stock": 1, "uses": {names[-1]: 1}}])
+    assert [each.item for each in read_users(shop, names)] == ["kit"]
 
 
 @pytest.mark.parametrize("pages", [4, 1, 0])
