@@ -82,7 +82,8 @@ def at_size(size: float, options: argparse.Namespace, progress: Progress) -> Out
     with tempfile.TemporaryDirectory(prefix="emporium-features-") as scratch:
         port = free_base(HOST, port_offsets(dict.fromkeys(ROLES, 3)))
         store, sale = Store(options.checkout, Path(scratch, "data"), port), Sale(size)
-        kept = options.keep and options.keep / f"{size:g}"
+        # What a stop leaves to replay depends on the checkout that filled the store.
+        kept = options.keep and options.keep / f"{options.checkout.name}-{size:g}"
         if kept and kept.exists():
             shutil.copytree(kept, store.data)
         else:
@@ -136,6 +137,7 @@ def main(arguments: list[str]) -> int:
         try:
             for name, outcome in at_size(size, options, partial(progress, size)):
                 found[name].append((size, outcome))
+                progress(size, line_of(name, size, outcome))
                 failed |= isinstance(outcome, LocalError)
         except LocalError as error:
             progress(size, f"error: {error}")

@@ -63,7 +63,8 @@ def release_holds(session: Session) -> Result:
             eventually(partial(TicketShop.listens, port), "the fake of Stripe", PATIENCE_S)
             seconds = typical(lambda: expect(command("release-holds").count("\n"), holds))
             start_s = typical(partial(command, "routes"))
-            return Result(seconds, baseline_s, f"any command of the shop takes {start_s:.2f} s")
+            note = f"no hold has a payment page; any command of the shop takes {start_s:.2f} s"
+            return Result(seconds, baseline_s, note)
         finally:
             stripe.kill()
 
