@@ -50,7 +50,8 @@ def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
             f" payer, cancel or reduce order {order.number}, and run reconcile"
         )
     if kept - purchase.tickets:
-        raise click.ClickException(f"the customer has only {dict(purchase.tickets)}")
+        owned = ", ".join(f"{count} of {item}" for item, count in purchase.tickets.items())
+        raise click.ClickException(f"the customer has only {owned}")
     if purchase.tickets and not kept:
         outcome = store.cancel(order.number, order.request_id)
         if not isinstance(outcome, Refused) or not outcome.replaced_by:

@@ -151,6 +151,12 @@ class Delivery:
     def _reject_repetition(self, others: list[ItemWrite]) -> None:
         """Stop unless the repeated items merely precede the `others` of the same delivery."""
         continues = others and (self._is_named or self._is_resumed)
+        if self.repeated and not (others or self._conflicts):
+            raise LocalError(
+                f"delivery {self.name!r} has already added all of these items",
+                "nothing was added; if the same goods have arrived again, pass a new"
+                " --delivery NAME",
+            )
         if self._conflicts or (self.repeated and not continues):
             lines = [f"delivery {self.name!r} has already added some of these items"]
             for kind, items in (("the same", self.repeated), ("another", self._conflicts)):

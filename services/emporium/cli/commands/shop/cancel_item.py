@@ -106,6 +106,9 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps(report, indent=1))
     else:
         _print_refunds(console, refunds, decimals)
+        if refunds and (writes or not plan):  # otherwise the total would lack the planned refunds
+            total = _total(refunds, decimals)
+            console.line(f"The store moves no money. Refund what you have not yet paid of {total}.")
         _print_result(console, job, written=writes)
     if job.remaining:
         raise LocalError(
@@ -204,9 +207,6 @@ def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -
             ]
             optional = {"reference": "-", "later_references": "-"}
             print_table(console, Refund._fields[:-1], rows, optional)
-    if refunds:
-        total = _total(refunds, decimals)
-        console.line(f"The store moves no money. Refund each listed order once: {total}.")
 
 
 def _print_result(console: Console, job: ItemCancellation, *, written: bool) -> None:

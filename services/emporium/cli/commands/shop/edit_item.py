@@ -12,6 +12,7 @@ from emporium.cli.shared.amounts import amount, decimals_of, minor_units
 from emporium.cli.shared.attribute_options import add_options, values_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, item_id
+from emporium.client._paths import path_to
 from emporium.client.catalog import item_from, request_item, with_removals
 from emporium.client.http_client import NoAnswerError, RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK
@@ -40,7 +41,7 @@ def register(commands: Commands) -> None:
     restock.add_argument(
         "--key",
         type=idempotency_key,
-        help="idempotency key, which makes it safe to repeat the command (default: a new key)",
+        help="idempotency key of 16 to 128 characters; a repetition adds nothing (default: new)",
     )
     add_json(restock)
     restock.set_defaults(run=restock_item)
@@ -170,6 +171,9 @@ def restock_item(arguments: argparse.Namespace, console: Console) -> int:
                 advice = f"if {name} is a room, run `{command}`, where N counts sold seats too"
                 raise LocalError(str(error), advice) from None
             raise
+        if arguments.key:  # the response to a repetition has the stock after the first attempt
+            now = store.get(path_to("/v1/items/{}", name))
+            item |= {field: now[field] for field in ("stock", "occupied") if field in now}
     if arguments.json:
         console.line(json.dumps(item))
     else:

@@ -452,6 +452,13 @@ def test_the_output_ends_with_the_total_of_both_lists(shop, run):
     assert f"{total / 100:.2f} in 2 orders" in last_lines
 
 
+def test_a_dry_run_does_not_end_with_a_total_that_lacks_the_planned_refunds(shop, run):
+    sell(shop)
+    shop.cancel(1)
+    last_lines = "".join(run("cancel-item show --dry-run").out.splitlines()[-2:])
+    assert "in 1 order" not in last_lines
+
+
 def two_days(shop, units="capacity"):
     """Paid orders have 5 weekend passes and a family pass, and a hold has 2 weekend passes."""
     shop.create_item("sat", title="Hall, Saturday", price=0, **{units: 40})

@@ -43,6 +43,13 @@ def test_a_lost_response_gives_the_key_for_a_safe_repetition(shop, restock):
     assert shop.store.stock["1"] == expected
 
 
+def test_a_repetition_prints_the_current_stock(shop, restock):
+    """The store's response to it has the stock after the first attempt."""
+    restock(forward(shop), "--key", "k" * 16, code=0)
+    shop.store.set_item("1", stock=77)
+    assert ": 77 in stock" in restock(forward(shop), "--key", "k" * 16, code=0).out
+
+
 def test_a_failure_before_the_write_says_that_nothing_changed(restock, monkeypatch):
     """No key is needed then."""
     monkeypatch.setattr(edit_item, "operator_of", lambda arguments: operator_of(arguments, 0))
