@@ -455,7 +455,7 @@ def test_the_output_ends_with_the_total_of_both_lists(shop, run):
 def test_a_dry_run_does_not_end_with_a_total_that_lacks_the_planned_refunds(shop, run):
     sell(shop)
     shop.cancel(1)
-    last_lines = "".join(run("cancel-item show --dry-run").out.splitlines()[-2:])
+    last_lines = "".join(run("cancel-item show --dry-run").out.splitlines()[-3:])
     assert "in 1 order" not in last_lines
 
 
