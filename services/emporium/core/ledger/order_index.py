@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from heapq import merge
-from itertools import groupby
+from itertools import compress, groupby, islice
 from typing import Final
 from zlib import crc32
 
@@ -82,8 +82,10 @@ class OrderIndex:
         if reference := _reference_of(wanted):
             bucket, tag = _place_of(reference)
             numbers: Iterable[int] = _listed(self._references.get(bucket, ()), among)
-        else:
+        elif wanted.items:
             numbers, tag = self._with_items(wanted.items, among), None
+        else:
+            return self._in_states(allowed, among[:MAX_EXAMINED], count)
         for examined, number in enumerate(numbers):
             if len(found) == count or examined == MAX_EXAMINED:
                 return found, number
@@ -109,9 +111,14 @@ class OrderIndex:
             return {each for each in values if each & _BITS[state]}
         return set(range(_BITS[state], 2 * _BITS[state]))
 
+    def _in_states(self, allowed: set[int], among: range, count: int) -> tuple[list[int], int]:
+        """Like `candidates`, for a state alone. It examines every order, so the loop runs in C."""
+        states = self._states[among.start : among.stop : among.step]
+        flags = states.translate(bytes([value in allowed for value in range(256)]))
+        found = [*islice(compress(among, flags), count + 1)]
+        return found[:count], found[count] if len(found) > count else among.stop
+
     def _with_items(self, items: Sequence[str], among: range) -> Iterable[int]:
-        if not items:
-            return among
         lists = [_listed(self._items.get(item, ()), among) for item in items]
         return (number for number, _ in groupby(merge(*lists, reverse=among.step < 0)))
 
