@@ -89,10 +89,11 @@ def test_the_job_passes_beside_a_buyer(empty: Shop) -> None:
             output = make_test_job(empty, "1 3 5 6 9 13")
     assert passed_in(output) == [1, 3, 5, 6, 9, 13]
     assert "golden logs" in output
-    # Scenario 9 has deleted the order leader's pod with its log, and the successor knows why.
+    # Scenario 9 has crashed the order leader and deleted its log, and the successor knows why.
     report(status := empty.operate("status"))
     assert status.count("has led since") == 2
-    assert "(shutdown: order-0" in empty.operate("logs", "order", "--lines=100000")
+    logs = empty.operate("logs", "order", "--lines=100000")
+    assert "(refused_connections: order-0" in logs or "(silence: order-0" in logs
 
 
 def test_a_lost_order_fails_the_job(empty: Shop) -> None:
