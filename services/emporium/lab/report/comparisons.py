@@ -1,7 +1,6 @@
 """Words and plots for figures with a spread. No difference within the spread is stated."""
 
-from collections.abc import Mapping, Sequence
-from itertools import combinations
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from emporium.lab.bench.course.repeats import MIN_RUNS, Repeated
@@ -17,7 +16,8 @@ MAX_CLIENT_SHARE: Final = 0.2
 """A client whose CPU time exceeds this fraction of a hit's latency hides the cache's effect."""
 CLIENT_TOO_SLOW: Final = "That is over a fifth, so a hit's latency overstates the store's part."
 SPREAD: Final = f"""Parentheses and error bars show the spread, which is the range over the runs. A
-    difference is stated only if two ranges of at least {MIN_RUNS} runs do not overlap."""
+    difference is stated only if two ranges of at least {MIN_RUNS} runs neither overlap nor
+    touch as printed. A trend compares the first setting with the last."""
 
 
 def ms(latency: Repeated) -> str:
@@ -35,6 +35,16 @@ def _digits(latency: Repeated) -> int:
     return sum(latency.mean < limit for limit in (10, 100)) if latency else 0
 
 
+def compare(own: Repeated, other: Repeated, digits: Callable[[Repeated], int] = _digits) -> int:
+    """Like `Repeated.compare`, but also 0 if the ranges touch once they are rounded for print.
+    `digits` gives a figure's decimals, by default those of a latency."""
+    first, second = (
+        Repeated.of(round(value, digits(each)) for value in each.values) for each in (own, other)
+    )
+    sign = own.compare(other)
+    return sign if sign == first.compare(second) else 0
+
+
 def listed(phrases: Sequence[str]) -> str:
     """Join phrases with commas and a final "and"."""
     return " and ".join(filter(None, [", ".join(phrases[:-1]), *phrases[-1:]]))
@@ -42,7 +52,7 @@ def listed(phrases: Sequence[str]) -> str:
 
 def versus(own: Repeated, other: Repeated, where: str) -> str:
     """Compare two latencies: "OWN, compared with OTHER `where`: 1.00 ms (50%) less"."""
-    verdict = _gap(own, other) if own.compare(other) else _unclear(own, other)
+    verdict = _gap(own, other) if compare(own, other) else _unclear(own, other)
     return f"{ms(own)}, compared with {ms(other)} {where}: {verdict}"
 
 
@@ -56,7 +66,7 @@ def differences(subject: str, pairs: Mapping[str, tuple[Repeated, Repeated]]) ->
     """Compare two latencies at every setting, such as "with 1 client". `subject` names both, and
     ends with the one that takes more or less time. Settings without both values are ignored."""
     measured = {place: pair for place, pair in pairs.items() if all(pair)}
-    clear = {place: pair for place, pair in measured.items() if pair[0].compare(pair[1])}
+    clear = {place: pair for place, pair in measured.items() if compare(*pair)}
     rest = [place for place in measured if place not in clear]
     unclear = _unclear(*(each for place in rest for each in measured[place]))
     if not clear:
@@ -67,26 +77,23 @@ def differences(subject: str, pairs: Mapping[str, tuple[Repeated, Repeated]]) ->
 
 
 def trend(subject: str, series: Mapping[str, Repeated], unit: str = " ms") -> str:
-    """A sentence on how a figure changes over its settings, which are phrases such as "with 1
-    client". It has the longest clear rise and the longest clear fall between any two of them.
-    Settings without a value are ignored."""
-    figures = [figure for figure in series.values() if figure]
-    texts = [
-        f"{ms(figure) if unit == ' ms' else figure.text(unit, 0)} {place}"
-        for place, figure in series.items()
-        if figure
-    ]
+    """A sentence on how a figure changes from its first setting to its last. Settings are phrases
+    such as "with 1 client", and those without a value are ignored."""
+
+    def digits(figure: Repeated) -> int:
+        return _digits(figure) if unit == " ms" else 0
+
+    measured = {place: figure for place, figure in series.items() if figure}
+    texts = [f"{figure.text(unit, digits(figure))} {place}" for place, figure in measured.items()]
     if len(texts) <= 1:
         return f"{subject} is {texts[0]}." if texts else ""
-    spans = sorted(combinations(range(len(figures)), 2), key=lambda span: span[0] - span[1])
-    changes: dict[int, str] = {}
-    for first, last in spans:
-        if sign := figures[last].compare(figures[first]):
-            word = RISES if sign > 0 else FALLS
-            changes.setdefault(sign, f"{word} from {texts[first]} to {texts[last]}")
-    if changes:
-        return f"{subject} {', and '.join(changes.values())}."
-    return f"{subject} is {texts[0]} and {texts[-1]}: {_unclear(*figures)}."
+    first, *_, last = measured.values()
+    if sign := compare(last, first, digits):
+        return f"{subject} {RISES if sign > 0 else FALLS} from {texts[0]} to {texts[-1]}."
+    return (
+        f"{subject} shows no trend over the whole range. It is {texts[0]} and {texts[-1]}:"
+        f" {_unclear(first, last)}."
+    )
 
 
 def _unclear(*figures: Repeated) -> str:

@@ -25,6 +25,7 @@ from emporium.lab.bench.course.cost_by_tier import (
 from emporium.lab.bench.course.repeats import Repeated
 from emporium.lab.report.comparisons import (
     Answers,
+    compare,
     differences,
     listed,
     ms,
@@ -143,7 +144,7 @@ def _where(found: Evaluation, operation: str) -> str:
 
 def _largest(parts: dict[str, Repeated]) -> str:
     largest = max(parts, key=lambda tier: parts[tier].mean)
-    is_clear = all(parts[largest].compare(parts[tier]) for tier in parts if tier != largest)
+    is_clear = all(compare(parts[largest], parts[tier]) for tier in parts if tier != largest)
     return f"the largest share is {largest}" if is_clear else NO_LARGEST
 
 

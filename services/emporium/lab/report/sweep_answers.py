@@ -11,6 +11,7 @@ from emporium.lab.bench.course.repeats import MIN_RUNS, Repeated
 from emporium.lab.report.comparisons import (
     FALLS,
     RISES,
+    compare,
     differences,
     ms,
     trend,
@@ -92,7 +93,7 @@ def _one_cache(pairs: Sequence[tuple[MeasuredPoint, MeasuredPoint]], edition: st
             f"Compared with no cache, each {kind_names(edition)[kind]}",
             {_at(own): (own.latency(kind), plain.latency(kind)) for own, plain in pairs},
         )
-    if any(own.latency(ORDER).compare(plain.latency(ORDER)) for own, plain in pairs):
+    if any(compare(own.latency(ORDER), plain.latency(ORDER)) for own, plain in pairs):
         yield UNEQUAL_LOAD
 
 

@@ -214,7 +214,7 @@ def test_a_tier_dominates_only_beyond_the_spread(
 
 
 def test_a_clear_difference_at_any_client_count_is_stated(evaluation: Evaluation) -> None:
-    """Only the middle count differs, from the other counts and from the store without a cache."""
+    """Only the middle count differs from the store without a cache. That is no trend."""
     cells = tuple(
         Cell(name, mode, count, {"client": runs(4 if (mode, count) == (SERVER, 3) else 8, 1)}, 0, 0)
         for name, mode, count in product(OPERATIONS, (SERVER, OFF), (1, 3, 9))
@@ -222,7 +222,7 @@ def test_a_clear_difference_at_any_client_count_is_stated(evaluation: Evaluation
     growth, caching = on_response_times(
         replace(evaluation, clients=(1, 3, 9), cells=cells)
     ).values()
-    assert FALLS in growth[0] and RISES in growth[0]
+    assert FALLS not in growth[0] and RISES not in growth[0]
     assert all(f"(50%) {LESS} with 3 clients" in each for each in caching)
 
 
