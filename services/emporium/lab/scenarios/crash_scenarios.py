@@ -98,6 +98,15 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     _check_detected(context, victim)
 
 
+def _say_when_checked(context: ScenarioContext, victim: MemberStatus) -> None:
+    """End the transcript of a scenario that does not restart its victim."""
+    context.transcript.say(
+        'The checks from "replicas equal" onward run after these steps, on the replicas that are'
+        f" running by then. On Kubernetes these can include {victim.name}, because a killed pod"
+        " restarts by itself."
+    )
+
+
 def _killed(context: ScenarioContext, *, leader: bool) -> MemberStatus | None:
     """The catalog replica that is dead, or the leader or follower that an earlier scenario killed
     and the platform has restarted. Returns its status from before the kill, if that was saved."""
@@ -118,7 +127,8 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
     stock = stock_of(context.store(logged=False, recorded=False).lookup_book(book))
     marks = golden.mark(context, before.name)
     started = context.cluster.start(before.name)
-    context.transcript.say(f"{before.name} starts again.")
+    how = "starts again" if started else "restarts by itself, possibly before this test begins"
+    context.transcript.say(f"{before.name} {how}.")
     (after,) = context.wait_healthy(before.name)
     context.new_process(before, after)
     context.wait_healthy()
@@ -161,6 +171,7 @@ def primary_crashes(context: ScenarioContext) -> None:
     context.new_epoch("catalog", before, after)
     check_no_handover(context, before)
     check_even_load(context)
+    _say_when_checked(context, before)
 
 
 def primary_recovers(context: ScenarioContext) -> None:
@@ -182,6 +193,7 @@ def backup_crashes(context: ScenarioContext) -> None:
     after = context.primary("catalog")
     context.check("the leader is unchanged", after.name == before.name, after.name)
     check_even_load(context)
+    _say_when_checked(context, victim)
 
 
 def backup_recovers(context: ScenarioContext) -> None:

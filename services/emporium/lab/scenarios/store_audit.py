@@ -179,7 +179,7 @@ def _compared(context: ScenarioContext, names: Collection[str]) -> str:
     before = context.processes_before
     groups = {
         "down": [each.name for each in replicas if each.name not in names],
-        "restarted": [
+        "restarted before this check": [
             each.name
             for each in replicas
             if each.name in names and before.get(each.name, each.process) != each.process
