@@ -37,6 +37,10 @@ class Placement:
         used = [node for name, nodes in self._servers().items() if role in name for node in nodes]
         return bool(used) and len(set(used)) == len(used)
 
+    def are_apart_on_ec2(self) -> bool:
+        """Whether the tests ran with each process of the store on its own EC2 instance."""
+        return self.are_apart() and all(map(self.ec2.issuperset, self._servers().values()))
+
     def groups_are_apart(self) -> bool:
         """Whether the tests ran with each group's replicas on different nodes."""
         return all(map(self.are_apart, GROUPS))

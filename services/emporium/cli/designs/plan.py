@@ -45,14 +45,21 @@ _TEST_5: Final = OnMachines(
 )
 _TEST_9: Final = (
     OnMachines(
-        "test 9: tests 1 to 8 with each service's replicas on different nodes",
+        "tests 1 to 8 with each service's replicas on different nodes",
         Placement.groups_are_apart,
         _THREE_NODES,
     ),
     OnMachines(
-        "test 9 with a node for every process",
+        "tests 1 to 8 with a node for every process",
         Placement.are_apart,
-        "a cluster with eight nodes, such as that of terraform/sizes/separate.tfvars",
+        "make designs CONTEXT=NAME on a cluster with at least eight schedulable nodes. With fewer,"
+        " different services share nodes",
+    ),
+    OnMachines(
+        "test 9: tests 1 to 8 with every process on its own EC2 machine",
+        Placement.are_apart_on_ec2,
+        "real AWS, with the nodes of terraform/sizes/separate.tfvars. Another real cluster can also"
+        " provide separate machines, but the nodes of a local cluster share one",
     ),
 )
 _SEVERAL: Final = OnMachines(

@@ -134,6 +134,7 @@ def nodes(**roles: str) -> dict[str, list[str]]:
 
 
 THREE = nodes(frontend="a", catalog="b", order="c")
+SIX = nodes(catalog="a b c", order="d e f")
 
 
 @pytest.mark.parametrize(
@@ -145,16 +146,18 @@ THREE = nodes(frontend="a", catalog="b", order="c")
         ("bookstore", Placement(nodes(frontend="ab", catalog="b", order="c")), ["Test 5", "EC2"]),
         ("bookstore", Placement(THREE, {"off": THREE}, frozenset("ab")), ["EC2"]),
         ("bookstore", Placement(THREE, {"off": THREE}, frozenset("abc")), []),
-        ("replicated-bookstore", Placement(nodes(catalog="a b c", order="d e f")), ["EC2"]),
+        ("replicated-bookstore", Placement(SIX), ["Test 9", "EC2"]),
+        ("replicated-bookstore", Placement(SIX, ec2=frozenset("abcde")), ["Test 9", "EC2"]),
+        ("replicated-bookstore", Placement(SIX, ec2=frozenset("abcdef")), ["latencies"]),
         (
             "replicated-bookstore",
-            Placement(nodes(catalog="a b c", order="a b c")),
-            ["every", "EC2"],
+            Placement(nodes(catalog="a b c", order="a b c"), ec2=frozenset("abc")),
+            ["every", "Test 9", "EC2"],
         ),
         (
             "replicated-bookstore",
             Placement(nodes(catalog="a b c", order="a b b")),
-            ["tests 1 to 8", "every", "EC2"],
+            ["different nodes", "every", "Test 9", "EC2"],
         ),
         ("toy-store", Placement(nodes(catalog="b", order="b b b")), ["several"]),
         ("toy-store", Placement(nodes(catalog="b", order="b b c")), []),
@@ -170,6 +173,7 @@ def test_several_machines_are_covered_only_by_different_nodes(
     ran, _, rest = (tmp_path / "report.md").read_text("utf-8").partition("Not run")
     lines = [line for line in rest.strip().splitlines() if "own machine" not in line]
     assert all(word in line for word, line in zip(not_run, lines, strict=True))
+    assert "test 9" not in ran or "Test 9" not in not_run
     assert all(f"| {name} | {', '.join(each)} |" in ran for name, each in placement.tests.items())
 
 
