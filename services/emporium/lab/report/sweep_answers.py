@@ -126,7 +126,17 @@ def _noticed(result: ParameterSweepResult, report: CustomerReport) -> list[str]:
         delay = f"a leader's kill takes {versus(leader, follower, 'for a follower')}"
     else:
         delay = f"a {'leader' if leader else 'follower'}'s kill takes {ms(leader or follower)}"
-    return [errors, f"The slowest request during {delay}." if leader or follower else ""]
+    slowest = f"The slowest request during {delay}." if leader or follower else ""
+    return [errors, slowest, _undisturbed(result.undisturbed_ms)]
+
+
+def _undisturbed(latencies_ms: Sequence[float]) -> str:
+    if not latencies_ms:
+        return ""
+    return (
+        f"With no replica down, the slowest of {plural(len(latencies_ms), 'request')} in the same"
+        f" run takes {ms(Repeated((max(latencies_ms),)))}."
+    )
 
 
 def _same(result: ParameterSweepResult) -> str:

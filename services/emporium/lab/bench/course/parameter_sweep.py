@@ -29,7 +29,7 @@ from emporium.lab.bench.course.stores import settle
 from emporium.lab.bench.systems_under_test import machine
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.cluster.port import Cluster
-from emporium.lab.report.customers import CustomerReport
+from emporium.lab.report.customers import CustomerReport, CustomerRequest
 from emporium.lab.workload import fast_customers
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.modes import DEFAULT_MODE
@@ -143,12 +143,20 @@ class ParameterSweepResult:
     def slowest_ms(self, kill: ReplicaKill) -> float | None:
         """The longest latency among the requests that overlap a replica's absence."""
         requests = self.during_kills.requests if self.during_kills else []
-        overlapping = (
+        return max((each.latency_ms for each in requests if _overlaps(each, kill)), default=None)
+
+    @property
+    def undisturbed_ms(self) -> list[float]:
+        """The latencies of the kill phase's requests that overlap no replica's absence."""
+        return [
             each.latency_ms
-            for each in requests
-            if kill.killed_s - each.latency_ms / 1000 <= each.began_s <= kill.healthy_s
-        )
-        return max(overlapping, default=None)
+            for each in (self.during_kills.requests if self.during_kills else [])
+            if not any(_overlaps(each, kill) for kill in self.kills)
+        ]
+
+
+def _overlaps(request: CustomerRequest, kill: ReplicaKill) -> bool:
+    return kill.killed_s - request.latency_ms / 1000 <= request.began_s <= kill.healthy_s
 
 
 def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:

@@ -147,6 +147,16 @@ def test_kills_are_compared_by_their_spread(
     assert claims(answers(result)[NOTICED]) == claimed
 
 
+def test_the_kills_have_a_baseline_from_the_same_run(result: ParameterSweepResult) -> None:
+    """It omits the requests that overlap the kill, which lasts from 0.5 s to 1 s."""
+    times = ((0.0, 7.0), (0.4, 300.0), (0.9, 200.0), (1.1, 55.0))
+    requests = [CustomerRequest(0, PURCHASE, *each, 200, ()) for each in times]
+    *_, baseline = answers(replace(result, during_kills=CustomerReport(requests)))[NOTICED]
+    assert re.findall(r"\d[\d.]*", baseline) == ["2", "55.0"]
+    always_down = replace(result, during_kills=CustomerReport(requests[1:3]))
+    assert len(answers(always_down)[NOTICED]) == 2
+
+
 def test_the_report_has_the_clients_own_cost(result: ParameterSweepResult) -> None:
     """It is related to the hits."""
     assert re.search(r"0\.050 ms .* [23]% .*2\.00 ms", document(result))
