@@ -29,6 +29,10 @@ from emporium.lab.report.evaluation_answers import MODE_NAMES
 
 MARKDOWN, HTML = "report.md", "report.html"
 TITLE: Final = "The designs' tests and experiments"
+LEGEND: Final = """In the checks, a number of items includes the items that the tests create for
+    themselves. "Events" are the entries that the store's event feed gained during a test. They
+    record its orders and item changes, including the price writes with which a test empties the
+    cache."""
 
 
 class DesignsReport:
@@ -68,8 +72,8 @@ class DesignsReport:
         """Write the report as Markdown and HTML. Raises OSError."""
         setup = f"""Started {self._started}. {self._site.describe()} For the measurements, each item
             has enough stock to never sell out."""
-        blocks = [*self.overview(), Paragraph(setup), *map(self._design_section, self._designs)]
-        document = Document(TITLE, blocks)
+        blocks = [*self.overview(), Paragraph(setup), Paragraph(LEGEND)]
+        document = Document(TITLE, [*blocks, *map(self._design_section, self._designs)])
         writer.write_text(output / MARKDOWN, writer.markdown(document))
         writer.write_text(output / HTML, writer.html(document))
 

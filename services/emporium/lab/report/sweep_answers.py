@@ -35,6 +35,11 @@ UNEQUAL_LOAD: Final = (
     "Order queries never use the cache, so their difference comes from unequal machine load,"
     " which is also part of the other differences."
 )
+DIGEST: Final = (
+    "A replica's digest is a hash of its state, which covers every order. {} is an export of the"
+    " confirmed orders in that state. Local replicas write it, and their files are compared too;"
+    " pods keep their data only in the database on their volume, so only digests are compared."
+)
 
 
 def kind_names(edition: str) -> dict[str, str]:
@@ -49,7 +54,7 @@ def answers(result: ParameterSweepResult) -> dict[str, list[str]]:
             LOAD: list(_load(result)),
             CACHING: list(_caching(result)),
             NOTICED: _noticed(result, result.during_kills) if result.during_kills else [],
-            SAME: [_same(result)] if result.replicas else [],
+            SAME: _same(result) if result.replicas else [],
         }
     )
 
@@ -139,7 +144,8 @@ def _undisturbed(latencies_ms: Sequence[float]) -> str:
     )
 
 
-def _same(result: ParameterSweepResult) -> str:
+def _same(result: ParameterSweepResult) -> list[str]:
     same = all(finding.passed for finding in result.replicas.values())
     details = (f"{finding.detail} (cache {cache})" for cache, finding in result.replicas.items())
-    return f"{'Yes' if same else 'NO'}: {'; '.join(details)}."
+    verdict = f"{'Yes' if same else 'NO'}: {'; '.join(details)}."
+    return [verdict, DIGEST.format(result.asked.orders_file)]

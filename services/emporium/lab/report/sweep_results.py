@@ -70,7 +70,10 @@ def _method(result: ParameterSweepResult) -> Paragraph:
         items = plural(len(asked.visits.items or asked.items.splitlines()), "item")
         text += f" The clients choose from {items}, and the cache has room for {asked.cache_items}."
     if asked.store_delay_ms:
-        text += f" The simulated storage latency is {asked.store_delay_ms} ms."
+        text += f""" The simulated storage latency is {asked.store_delay_ms} ms. A purchase pays it
+            once, although the Raft toy store's original design delays both its catalog file and its
+            order file: here the delay applies to each client request that reaches a replica, not to
+            the stock deduction between replicas, and no purchase waits for a CSV file."""
     return Paragraph(f"{text} {SPREAD}")
 
 

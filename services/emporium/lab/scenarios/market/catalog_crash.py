@@ -9,6 +9,10 @@ def catalog_failure(context: ScenarioContext) -> None:
     """Kill the only catalog replica; after its restart, it has its stock and sells again."""
     customer, say = Customer(context), context.transcript.say
     (item,) = customer.items(1)
+    say(
+        "The toy store's original design starts a single catalog, but its list of tests mentions a"
+        " replicated catalog. The preset uses a single catalog, so this test restarts it."
+    )
     say("A client buys a toy before the crash.")
     orders = [customer.order(item, SMALL)]
     restart_sole_catalog(context)

@@ -27,10 +27,15 @@ def missing_files(context: ScenarioContext) -> None:
             lines = transcript.events(replica.name, CREATED)
             transcript.add(f"Log of {replica.name}", lines)
             context.check(f"{replica.name} has created its database", lines)
-            if isinstance(cluster, LocalCluster):  # a pod's files cannot be read
+            if isinstance(cluster, LocalCluster):
                 path = output_directory(cluster.folder.output, replica.name) / files[role]
                 toys = [each.item for each in edition.items if role == "catalog"]
                 _check_file(context, replica.name, path, toys)
+    transcript.say(
+        f"{' and '.join(files.values())} are exports of the replicas' databases. A local replica"
+        " writes its file to the store's output directory; a pod writes none, and has only the"
+        " database on its volume."
+    )
     transcript.say("The catalog has the default toys.")
     wrong = [each.item for each in edition.items if customer.look_up(each.item)[0] != each.stock]
     context.check(

@@ -76,12 +76,20 @@ def _check_leader(context: ScenarioContext, customer: Customer, check: str, name
             lambda: _leader_at_frontend(context) == name, context.options.takeover_s, check
         )
     wanted = context.replica(name)
-    names = (wanted.replica, wanted.address.rpartition(":")[2])
+    port = _port(wanted)
     told = customer.send("GET", "/leader").parsed(lambda body: body["leader"])
     found = _leader_at_frontend(context)
-    # The bazaar's /leader has only the port, which all pods have in common.
     context.transcript.write(f"→ {FRONTEND}: GET /v1/cluster", f"← the order leader is {found}")
-    context.check(check, found == name and told in names, found)
+    context.check(check, found == name and told in (wanted.replica, port), found)
+    if told == port and all(_port(each) == port for each in context.replicas("order")):
+        context.transcript.write(
+            "(All order pods have the same port, so /leader's value never changes, and the name"
+            " below it identifies the leader.)"
+        )
+
+
+def _port(replica: MemberStatus) -> str:
+    return replica.address.rpartition(":")[2]
 
 
 def _leader_at_frontend(context: ScenarioContext) -> str:
