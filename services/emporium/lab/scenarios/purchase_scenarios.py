@@ -53,6 +53,31 @@ def begin(context: ScenarioContext) -> golden.Marks:
     return golden.mark(context)
 
 
+def _begin_with_cached(context: ScenarioContext, number: str) -> tuple[golden.Marks, str]:
+    """Like `begin`, but any cache holds the book to buy, so that an ignored invalidation leaves a
+    stale entry. The golden logs start after these lookups. Also returns the book's item."""
+    begin(context)
+    book = own_items.book(context, number)
+    if context.cluster.cache_mode() != "off":
+        _fill_cache(context, book)
+    return golden.mark(context), book
+
+
+def _fill_cache(context: ScenarioContext, book: str) -> None:
+    check = f"book {book} is cached before the purchases"
+    first, traffic, cached = len(context.log.lines()), other_clients.traffic(context), False
+    with context.store() as store, contextlib.suppress(DeadlinePassedError):
+        context.cluster.wait_until(
+            lambda: store.lookup_book(book).cached, context.options.settle_s, check
+        )
+        cached = True
+    context.transcript.add("Lookups that fill the cache", context.log.lines()[first:])
+    if not cached and other_clients.traffic(context).since(traffic):
+        context.result.skipped[check] = "other clients' requests may have kept it out of the cache"
+    else:
+        context.check(check, cached)
+
+
 def _invalidate_cache_entries(context: ScenarioContext, store: Store, book: str) -> bool:
     """Set the same price again, which invalidates the cache entries of the book and its topic.
     Returns whether it succeeded. Safe to retry."""
@@ -101,7 +126,7 @@ def lookup_twice(context: ScenarioContext) -> None:
 
 def buy_until_gone(context: ScenarioContext) -> None:
     """Buy a book until it sells out; the replicas and any cache agree."""
-    marks, book = begin(context), own_items.book(context, "1")
+    marks, book = _begin_with_cached(context, "1")
     store = context.store()
     results = [store.buy_book(book) for _ in range(4)]
     context.check(
@@ -112,15 +137,14 @@ def buy_until_gone(context: ScenarioContext) -> None:
         untouched=[book],
     )
     golden.compare(context, 3, marks)
-    seen = [store.lookup_book(book).stock for _ in range(3)]
-    context.check("lookups show the sales", seen == [0, 0, 0], f"stock {seen}", untouched=[book])
-    check_stock_everywhere(context, store, book, 0)
+    store.close()
+    _check_sold_out(context, book)
     check_even_load(context)
 
 
 def race_for_the_last(context: ScenarioContext) -> None:
     """Race four clients for three units; exactly three succeed."""
-    marks, book = begin(context), own_items.book(context, "2")
+    marks, book = _begin_with_cached(context, "2")
     gate = threading.Barrier(4)
     results: list[PurchaseOutcome] = []
 
@@ -141,7 +165,17 @@ def race_for_the_last(context: ScenarioContext) -> None:
         "three clients win, one loses", (won, lost) == (3, 1), _kinds(results), untouched=[book]
     )
     golden.compare(context, 4, marks, racing=True)
-    check_stock_everywhere(context, context.store(logged=False), book, 0)
+    _check_sold_out(context, book)
+
+
+def _check_sold_out(context: ScenarioContext, book: str) -> None:
+    """Check that neither a cache nor a catalog replica still has the book in stock."""
+    first = len(context.log.lines())
+    with context.store() as store:
+        seen = [store.lookup_book(book).stock for _ in range(3)]
+        context.transcript.add("Lookups after the purchases", context.log.lines()[first:])
+        context.check("lookups show the sales", seen == [0] * 3, f"stock {seen}", untouched=[book])
+        check_stock_everywhere(context, store, book, 0)
 
 
 def _kinds(results: list[PurchaseOutcome]) -> str:

@@ -116,6 +116,8 @@ def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monk
         ("ignored_invalidation", "toy-store", "invalidation", "the route invalidates its item"),
         ("stale_cache", "stock-bazaar", "invalidation", "the order invalidates its item"),
         ("stale_cache", "toy-store", "restock", "the restock invalidates the toy"),
+        ("stale_cache", "replicated-bookstore", "buy", "lookups show the sales"),
+        ("stale_cache", "replicated-bookstore", "race", "lookups show the sales"),
         ("no_csv_file", "raft-toy-store", "missing-files", "order-0 writes orders.csv"),
         ("no_restock", "toy-store", "restock", "the toy can be bought again"),
         ("fifo_cache", "raft-toy-store", "lru-eviction", "the oldest toy stays"),
