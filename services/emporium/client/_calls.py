@@ -318,7 +318,7 @@ class Call:
             sent = str(response.request.headers.get("Authorization", ""))
             authorization, redirect = "" if elsewhere else sent, response
         if response.headers.get("Content-Type", "").startswith("text/csv"):
-            return HttpAnswer(response.status_code, {}, response.headers, response.content)
+            return HttpAnswer(response.status_code, {"csv": response.text}, response.headers)
         try:
             content = response.json()
         except ValueError, RecursionError:

@@ -55,12 +55,11 @@ DOCUMENTS: Final[Mapping[str, Shape]] = {
 
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
-    """An HTTP response. `content` is its JSON body, or {} if it has none. `csv` is a CSV body."""
+    """An HTTP response. `content` is its JSON body, {"csv": text} for a CSV body, or else {}."""
 
     status: int
     content: Any
     headers: Mapping[str, str]
-    csv: bytes = b""
 
     @property
     def cached(self) -> bool:

@@ -51,7 +51,7 @@ def csv_rows(store: Client, query: Mapping[str, object]) -> Iterator[dict[str, s
     retried, so the rows end early if a page fails."""
     path, columns = path_to(_CSV, **query, limit=PAGE), None
     while (page := store.attempt("GET", path)[0]) and page.status == HTTPStatus.OK:
-        yield from (rows := csv.DictReader(io.StringIO(page.csv.decode()), columns))
+        yield from (rows := csv.DictReader(io.StringIO(page.content.get("csv", "")), columns))
         if not (link := re.search(r"\?[^>]*", page.headers.get("Link", ""))):
             return
         path, columns = _CSV + link[0], rows.fieldnames

@@ -44,7 +44,8 @@ class Shop(Client):
         response = self.wired.client.open(url, method=method, headers=headers, json=body)
         if is_write and self.after:
             self.after.pop()()
-        return HttpAnswer(response.status_code, response.json, response.headers, response.data)
+        content = {"csv": response.text} if response.mimetype == "text/csv" else response.json
+        return HttpAnswer(response.status_code, content, response.headers)
 
     def live(self):
         """The state and the lines of each order that has seats."""
