@@ -20,6 +20,7 @@ class FakePods:
     def __init__(self, volumes, monkeypatch):
         self._volumes, self._monkeypatch = volumes, monkeypatch
         self.scale = self.wait_until_gone = self.progress = self.claim = lambda *_: ""
+        self.mark_replacing = self.scale
 
     def statefulset(self, role):
         settings = {"EDITION": "bookstore", "MODE": "raft", role.upper(): "a,b,c"}
