@@ -8,6 +8,8 @@ endif
 VENV := .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/python
+# Python warns if the path to its virtual environment contains "..".
+RUN_IN_SERVICES := cd services && "$(abspath $(RUN))"
 READY := $(VENV)/installed
 LOCAL_READY := $(VENV)/installed-local
 # The tests of a file stay on one worker, so that they can share a running store.
@@ -112,7 +114,7 @@ order-kills: $(LOCAL_READY) ## Kill order replicas under clients that do not ret
 
 .PHONY: simulate
 simulate: $(READY) ## Simulate the whole store under faults (SEEDS=200 SEED=1: the first seed)
-	@cd services && ../$(RUN) -m tests.simulation --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) \
+	@$(RUN_IN_SERVICES) -m tests.simulation --seeds $(SEEDS) $(if $(SEED),--seed $(SEED)) \
 	  $(ARGS)
 
 ##@ Measure
@@ -123,15 +125,15 @@ bench: $(READY) ## Measure failover and throughput; plots go to output/
 
 .PHONY: bench-shop
 bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page (needs nginx)
-	@cd services && ../$(RUN) -m tests.benchmarks.page_rush ../docs/ticket_sale $(ARGS)
+	@$(RUN_IN_SERVICES) -m tests.benchmarks.page_rush ../docs/ticket_sale $(ARGS)
 
 .PHONY: bench-routes
 bench-routes: $(READY) ## Compare the designs' purchase routes with /v1/orders (needs wrk)
-	@cd services && ../$(RUN) -m tests.benchmarks.edition_routes $(ARGS)
+	@$(RUN_IN_SERVICES) -m tests.benchmarks.edition_routes $(ARGS)
 
 .PHONY: bench-features
 bench-features: $(READY) ## Time searches, exports and staff commands at two sizes
-	@cd services && ../$(RUN) -m tests.benchmarks.features $(ARGS)
+	@$(RUN_IN_SERVICES) -m tests.benchmarks.features $(ARGS)
 
 .PHONY: bench-rivals
 bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
@@ -251,7 +253,7 @@ build/lowest/installed: requirements/lowest.txt $(READY)
 
 .PHONY: fuzz
 fuzz: $(READY) build/fuzz/installed ## Send generated requests to a running store (MINUTES=60 SEED=1)
-	@cd services && ../$(RUN) -m tests.fuzz --minutes $(MINUTES) --seed $(or $(SEED),1) \
+	@$(RUN_IN_SERVICES) -m tests.fuzz --minutes $(MINUTES) --seed $(or $(SEED),1) \
 	  --schemathesis ../build/fuzz/bin/schemathesis $(ARGS)
 	@if [ $(MINUTES) -gt 1 ]; then FUZZ_MINUTES=$(MINUTES) FUZZ_SEED=$(or $(SEED),1) \
 	  $(RUN) -m pytest -q --timeout 0 services/tests/fuzz; fi
@@ -310,7 +312,7 @@ test-site: $(READY) build/site/installed ## Test the builder of `make site`
 
 .PHONY: mutants
 mutants: $(READY) ## Run mutation tests on a package (PACKAGE=cache SAMPLE=100, or all)
-	@cd services && ../$(RUN) -m tests.mutants $(PACKAGE) --sample $(SAMPLE) $(ARGS)
+	@$(RUN_IN_SERVICES) -m tests.mutants $(PACKAGE) --sample $(SAMPLE) $(ARGS)
 
 .PHONY: test-page
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
@@ -321,7 +323,7 @@ test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screens
 
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs
-	@cd services && PYTHONPATH=.:../build/page ../$(RUN) -m tests.browser.pictures
+	@export PYTHONPATH=.:../build/page && $(RUN_IN_SERVICES) -m tests.browser.pictures
 
 .PHONY: page-packages
 page-packages: ## Install Debian's Chromium and nginx if they are missing; needs root
