@@ -110,11 +110,14 @@ def release_holds() -> None:
     holds = store.orders(LIST_SECONDS, state="held")
     found = {each.order.number: each for each in purchases.with_sessions(holds)}
     for hold in holds:
-        is_cart = hold.customer.startswith(billing.PAGE_PREFIX)
         if purchase := found.get(hold.number):
             purchases.abandon(purchase)
-        elif is_cart:
+        elif hold.customer.startswith(billing.PAGE_PREFIX):
             Cart(hold.customer, store.orders(customer=hold.customer)).release()
-        if (state := store.order(hold.number).state if purchase or is_cart else "held") == "held":
+        else:
+            click.echo(f"order {hold.number}: skipped, because it has no session")
+            continue
+        state = store.order(hold.number).state
+        if state == "held":
             state += ", because " + ("its payment is pending" if purchase else "it has no session")
         click.echo(f"order {hold.number}: {state}")
