@@ -157,9 +157,9 @@ def overview() -> str:
     lines = []
     for title, group in GROUPS.items():
         lines += ["", f"{title}:"]
-        for name in (name for names in group.values() for name in names):
+        for name, summary in (each for summaries in group.values() for each in summaries.items()):
             lines += textwrap.wrap(
-                _SUMMARIES[name],
+                summary,
                 _WIDTH,
                 initial_indent=f"  {name}".ljust(len(indent)),
                 subsequent_indent=indent,
