@@ -119,6 +119,20 @@ def _resolve(future: asyncio.Future[bool], *, result: bool = False) -> None:
         future.set_result(result)
 
 
+async def overlapped[T, U](call: Coroutine[Any, Any, T], work: Callable[[], U]) -> tuple[T, U]:
+    """Run `work` while `call` waits for another process, and return both results. Outside the event
+    loop, `work` runs afterwards."""
+    if not on_loop():
+        return await call, work()
+    task = asyncio.create_task(call, eager_start=True)
+    try:
+        await asyncio.sleep(0)  # the loop sends the request in its next iteration
+        result = work()
+        return await task, result
+    finally:
+        task.cancel()
+
+
 def run_blocking[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Run the coroutine to completion in this thread, and return its result. Raises RuntimeError if
     the coroutine suspends, which happens only on the event loop's thread."""

@@ -9,13 +9,12 @@ from emporium.core.contracts.messages.shop_requests import (
     FeedPage,
     ReadFeed,
 )
-from emporium.core.contracts.rules.limits import LINEARIZABLE
 from emporium.core.ops import errors
 from emporium.roles.frontend.events import pages
 from emporium.roles.frontend.events.cursors import Cursor, CursorGone
 from emporium.roles.frontend.routing.cluster_client import ClusterClient
 from emporium.roles.frontend.routing.copies import NoCopies
-from emporium.roles.frontend.routing.reading import Reader
+from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
 
 RELAYED_WAIT_MS = 50
 """The longest wait at a follower that relays requests to the leader. It learns of new entries late,
@@ -39,7 +38,7 @@ class FeedSource:
         """Read the page of the feed that follows `cursor`. It has events unless the feed ends
         there. Raises CursorGone, FeatureNotEnabled, NotServing."""
         while True:
-            page = await self._reader.ask_async("order", ReadFeed(*cursor), LINEARIZABLE)
+            page = await self._reader.ask_async("order", ReadFeed(*cursor), LEADER_FIRST)
             if isinstance(page, CursorInvalid):
                 raise CursorGone(cursor)
             if not isinstance(page, FeedPage):
@@ -54,7 +53,7 @@ class FeedSource:
         # This read fails until the baseline is recorded. From then on, the ledger's last row is the
         # feed's last position. An order list names that row.
         await self.read(Cursor())
-        last = await self._reader.ask_async("order", ListOrdersAt(0, 1, "", 0, ""), LINEARIZABLE)
+        last = await self._reader.ask_async("order", ListOrdersAt(0, 1, "", 0, ""), LEADER_FIRST)
         if not isinstance(last, OrdersAt):
             raise errors.NotServing("unexpected response from the order replica")
         return Cursor(last.position, last.chain)

@@ -133,7 +133,8 @@ class OrderReader:
 
     async def _list(self, query: ListOrders | ListNewest) -> Page:
         level = query.read if isinstance(query, ListOrders) else LINEARIZABLE
-        found = await self.reader.ask_async("order", query, level)
+        where = LEADER_FIRST if level == LINEARIZABLE else level  # a follower would only relay it
+        found = await self.reader.ask_async("order", query, where)
         if not isinstance(found, OrderList):
             raise errors.NotServing("unexpected response from the order replica")
         return Page(found.orders, found.more, found.watermark)

@@ -3,16 +3,19 @@
 Class names and docstrings are published in the OpenAPI document.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Annotated, Final, Literal
 
 from flask import Blueprint
 from msgspec import Struct
 
 from emporium.contracts.csv_table import csv_lines
+from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
 from emporium.core.contracts.messages.reports import ItemFigures
+from emporium.core.contracts.rules.plain_purchases import as_order
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.spreadsheet import as_text
 from emporium.core.http.web import access, audit, web
@@ -20,6 +23,7 @@ from emporium.core.http.web.loop_routes import async_route
 from emporium.core.http.web.replies import Reply, json_reply
 from emporium.core.http.web.validation import Parameter, string
 from emporium.core.ops import errors
+from emporium.core.ops.coroutines import overlapped
 from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.bodies.representations import order_of, timestamp
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
@@ -76,22 +80,17 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     orders = OrderReader(dependencies.cluster, reader)
 
     async def read_page(
-        lister: OrderLister, at: str, after: int, limit: int, *, titled: bool
-    ) -> tuple[Listed, bytes]:
-        """A page and its CSV rows. Revoking the token ends a download that is in progress."""
+        lister: OrderLister, at: str, after: int, *, limit: int, titled: bool
+    ) -> tuple[Listed, Callable[[], bytes]]:
+        """A page, and a function that formats its rows. Revoking the token ends a download that is
+        in progress."""
         position = cursors.Cursor.parse(at)
         with access.required_throughout(limits, access.READ):
             async with single_permit():
                 page = await lister.as_of(position, after, limit or fields.MOST_ORDERS)
-                listed = [order_of(order) for order in page.orders]
-                titles = await _titles(dependencies, listed) if titled else {}
-        rows = [
-            row
-            for order, times in zip(listed, _times(page), strict=True)
-            for row in _rows(order, times, titles, dependencies.price_decimals)
-        ]
+                titles = await _titles(dependencies, page.orders) if titled else {}
         audit.export_orders(limits, [order.number for order in page.orders])
-        return page, csv_lines(rows).encode()
+        return page, partial(_csv_of, page, titles, dependencies.price_decimals)
 
     @routes.get(CSV_ROUTE)
     @async_route
@@ -100,23 +99,25 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         query = web.parameters("after", *FILTERS, AT.name, LIMIT.name, TITLES.name)
         after, limit = fields.AFTER_ORDER.read(query), LIMIT.read(query)
         lister, titled = OrderLister(orders, query), TITLES.read(query) == "true"
-        page, rows = await read_page(lister, AT.read(query), after, limit, titled=titled)
+        read = partial(read_page, lister, limit=limit, titled=titled)
+        first, first_rows = await read(AT.read(query), after)
 
-        async def more() -> bytes | None:
-            nonlocal page
-            if page.next is None:
-                return None
-            page, further = await read_page(lister, page.at, page.next, limit, titled=titled)
-            return further
+        async def chunks(at: str, after: int) -> AsyncIterator[bytes]:
+            """The further pages. The order leader reads each while its predecessor is formatted."""
+            page, rows = await read(at, after)
+            while page.next:
+                (page, rows), chunk = await overlapped(read(page.at, page.next), rows)
+                yield chunk
+            yield rows()
 
         header = (*COLUMNS, "title") if titled else COLUMNS
-        body = rows if after else csv_lines([header]).encode() + rows
+        body = first_rows() if after else csv_lines([header]).encode() + first_rows()
         reply = Reply(200, [("Content-Type", CSV_TYPE), *NO_STORE.items()], body)
-        if page.next and limit:
-            rest = {**query, "after": str(page.next), AT.name: page.at}
+        if first.next and limit:
+            rest = {**query, "after": str(first.next), AT.name: first.at}
             reply.headers += web.link_to_rest(CSV_ROUTE, **rest).items()
-        elif page.next:
-            reply.more = more
+        elif first.next:
+            reply.more = partial(anext, chunks(first.at, first.next), None)
         return reply
 
     @routes.get("/v1/orders/<number>/history")
@@ -133,6 +134,15 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     return routes
 
 
+def _csv_of(page: Listed, titles: dict[str, str], decimals: int) -> bytes:
+    rows = [
+        row
+        for order, times in zip(page.orders, _times(page), strict=True)
+        for row in _rows(order_of(order), times, titles, decimals)
+    ]
+    return csv_lines(rows).encode()
+
+
 def _times(page: Listed) -> list[list[str]]:
     """Format each order's `confirmed_at` and `cancelled_at` cells. A cell is empty if the event has
     not happened, and "unknown" if the store's feature level does not provide these times."""
@@ -140,12 +150,10 @@ def _times(page: Listed) -> list[list[str]]:
     return cells or [["unknown", "unknown"]] * len(page.orders)
 
 
-async def _titles(
-    dependencies: FrontendDependencies, orders: Sequence[responses.Order]
-) -> dict[str, str]:
+async def _titles(dependencies: FrontendDependencies, orders: Sequence[Sale]) -> dict[str, str]:
     """The cell with the title of each ordered item."""
     titles = {}
-    for names in pages(sorted({line.item for order in orders for line in order.lines})):
+    for names in pages(sorted({line.item for each in orders for line in as_order(each).lines})):
         found, _ = await read_figures(dependencies, names, {})
         for name, each in found.items():
             titles[name] = as_text((each.view if isinstance(each, ItemFigures) else each).title)

@@ -7,9 +7,11 @@ import socket
 import pytest
 
 from emporium.core.contracts.messages.failures import Unavailable
+from emporium.core.contracts.messages.order_selection import SelectOrders
 from emporium.core.ledger import order_scan
 from emporium.core.ops.telemetry.audit_log import AuditLog
 from emporium.roles.frontend.api.bodies import fields
+from emporium.roles.frontend.api.routes import order_reports
 from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR, TOKEN
 from tests.support.in_memory.loop_server import Server
@@ -69,15 +71,40 @@ def test_pages_without_a_matching_order_do_not_end_the_file(monkeypatch):
 
 
 @pytest.mark.parametrize("version", ["1.1", "1.0"])
-def test_an_outage_after_the_first_page_fails_the_download(version, monkeypatch):
+@pytest.mark.parametrize("served", [50, 150])
+def test_an_outage_after_the_first_page_fails_the_download(version, served, monkeypatch):
     """HTTP/1.0, which nginx uses by default, has no final chunk that could be missing."""
+    monkeypatch.setattr(fields, "MOST_ORDERS", 50)
     monkeypatch.setattr("emporium.roles.frontend.routing.reading.MOST_TRIES", 1)
     store = filled()
     store.connections.rule = lambda *call: (
-        Unavailable("no majority") if getattr(call[2], "position", 0) else store(*call)
+        Unavailable("no majority") if getattr(call[2], "cursor", 0) >= served else store(*call)
     )
     with pytest.raises((http.client.IncompleteRead, ConnectionResetError)):
         download(store, version=version)
+
+
+def test_the_next_page_is_requested_before_a_page_is_formatted(monkeypatch):
+    """Pages have 50 orders. The first page is sent at once, and nothing follows the sixth."""
+    monkeypatch.setattr(fields, "MOST_ORDERS", 50)
+    store, requested, format_page = filled(), [], order_reports._csv_of
+
+    def counting(*arguments):
+        requested.append(sum(type(each) is SelectOrders for _, _, each in store.connections.calls))
+        return format_page(*arguments)
+
+    monkeypatch.setattr(order_reports, "_csv_of", counting)
+    assert numbers(download(store)) == list(range(1, COUNT + 1))
+    assert requested == [1, 3, 4, 5, 6, 6]
+
+
+@pytest.mark.parametrize("path", ["/v1/orders", "/v1/orders.csv", "/v1/events"])
+def test_every_page_comes_straight_from_the_leader(path):
+    store = WiredFrontend()
+    store.shop.ask(cart(("a", 1)))
+    for _ in range(3):
+        assert store.client.get(path, headers=OPERATOR).status_code == 200
+    assert {replica for role, replica, _ in store.connections.calls if role == "order"} == {0}
 
 
 def test_a_limit_gives_one_page_and_a_link_to_the_next():
