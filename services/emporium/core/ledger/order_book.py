@@ -12,7 +12,7 @@ earlier rows state; PROTOCOL 6.3 has an example.
 
 from bisect import bisect_left
 from collections import OrderedDict
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from itertools import compress, takewhile
 from math import inf
 from typing import Final, NamedTuple
@@ -84,10 +84,13 @@ def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[Ledger
 
 class OrderBook:
     """Looks up orders by number and by customer. Order states and the results of `page` are as of
-    ledger row `last`."""
+    ledger row `last`. `known_row` spares the search for an order's row, unless it returns 0."""
 
-    def __init__(self, ledger: Ledger, last: float = inf) -> None:
+    def __init__(
+        self, ledger: Ledger, last: float = inf, known_row: Callable[[int], int] | None = None
+    ) -> None:
         self._ledger, self._last = ledger, last
+        self._known_row = known_row or ledger.recent_row
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
         # By owner, the number of the newest row that states the owner's total. `release_units`
         # caches its lookups here, and an entry is dropped when the owner is evicted from `_units`.
@@ -399,7 +402,7 @@ class OrderBook:
         most one order, so a probe that is off by n orders is off by at least n rows. The first
         probes assume that the orders are spread evenly over the rows."""
         ledger = self._ledger
-        if row := ledger.recent_row(number):
+        if row := self._known_row(number):
             return row
         low, high = number, number + ledger.length - ledger.orders
         estimate, probes = number * ledger.length // ledger.orders, 0

@@ -1,7 +1,7 @@
 """Lists order numbers by reference, item and state, so that a search reads only its own orders.
 
 The index is not replicated state, and purchases do not maintain it. Searches extend it, so the
-first search after a replica's start reads every ledger row. An order takes 2 bytes, 4 more for each
+first search after a replica's start reads every ledger row. An order takes 3 bytes, 4 more for each
 ordered item, and 4 for a reference.
 """
 
@@ -37,6 +37,8 @@ MAX_EXAMINED: Final = 16_384
 _BITS: Final = {HELD: 1, CONFIRMED: 2, CANCELLED: 4, EXPIRED: 8}
 """An order has the bit of every state that it has entered. A later state has a higher bit."""
 _BUCKETS: Final = 16_384
+_BLOCK_ORDERS: Final = 32
+_TOO_FAR: Final = 255
 
 
 def is_indexed(wanted: OrderFilter) -> bool:
@@ -56,6 +58,8 @@ class OrderIndex:
         # tag. Among ten million references, about two others have the same bucket and tag.
         self._references = defaultdict[int, array[int]](partial(array, "I"))
         self._tags = bytearray(1)  # by order number
+        # An order's row is the row of its block's first order, plus an offset that fits a byte.
+        self._block_rows, self._offsets = array("I", [0]), bytearray(1)
 
     def extend(self, position: int) -> bool:
         """Add the next rows up to row `position`, with bounded work. Returns whether the index has
@@ -65,7 +69,7 @@ class OrderIndex:
             change = change_of(record)
             if isinstance(change, OrderChange):
                 if not change.previous:
-                    self._add(change)
+                    self._add(change, record.number)
                 self._states[change.number] |= _BITS[change.state]
             elif isinstance(change, _ExpiredBatch):
                 for number in change.orders:
@@ -93,7 +97,16 @@ class OrderIndex:
                 found.append(number)
         return found, among.stop
 
-    def _add(self, placed: OrderChange) -> None:
+    def row_of(self, number: int) -> int:
+        """The row that placed an order, or 0 if the index does not have it."""
+        if number >= len(self._offsets) or self._offsets[number] == _TOO_FAR:
+            return 0
+        return self._block_rows[number // _BLOCK_ORDERS] + self._offsets[number]
+
+    def _add(self, placed: OrderChange, row: int) -> None:
+        if placed.number % _BLOCK_ORDERS == 0:
+            self._block_rows.append(row)
+        self._offsets.append(min(row - self._block_rows[-1], _TOO_FAR))
         self._states.append(0)
         self._tags.append(0)
         for line in ordered_lines(placed):

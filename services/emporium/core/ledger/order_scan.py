@@ -53,8 +53,8 @@ class OrderScan:
         """Examine up to `STEP_ROWS` more orders. Returns whether the page is complete."""
         if self._at_end:
             return True
-        query, book = self._query, OrderBook(index.ledger, self._query.position)
-        wanted, examined_bytes = query.wanted, 0
+        query, wanted, examined_bytes = self._query, self._query.wanted, 0
+        book = OrderBook(index.ledger, query.position, index.row_of)
         uses_index = is_indexed(wanted) and not wanted.customer
         self._steps += 1
         if uses_index and index.extend(query.position):
@@ -113,10 +113,15 @@ class OrderScan:
 
     def _rows(self, ledger: Ledger, start: int) -> tuple[list[str], int]:
         """The rows to examine in one step, from row `start` on, and the last row number covered."""
-        if not self._query.newest_first:
-            texts = ledger.rows.after(start - 1, self._query.position, STEP_ROWS, PAGE_BYTES)
+        query, count = self._query, STEP_ROWS
+        if query.wanted == OrderFilter():
+            # Every order matches, so the next page would read any further rows again. An order
+            # has up to three rows, and one more order must show that the list continues.
+            count = min(count, 3 * (query.limit - len(self._orders)) + 1)
+        if not query.newest_first:
+            texts = ledger.rows.after(start - 1, query.position, count, PAGE_BYTES)
             return texts, start + len(texts) - 1
-        texts = page_up_to(ledger, start, min(STEP_ROWS, start), PAGE_BYTES)
+        texts = page_up_to(ledger, start, min(count, start), PAGE_BYTES)
         return texts[::-1], start - len(texts) + 1
 
     def _customer_rows(self, ledger: Ledger, start: int) -> tuple[list[str], int]:
