@@ -21,12 +21,7 @@ from emporium.core.contracts.messages.events import (
 )
 from emporium.core.contracts.rules.attribute_kinds import Attribute, time_text
 from emporium.core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
-from emporium.core.contracts.rules.extended import (
-    extension,
-    order_attributes,
-    order_values,
-    with_extended,
-)
+from emporium.core.contracts.rules.extended import extension, order_attributes, with_extended
 from emporium.core.contracts.rules.prices import format_price
 from emporium.core.contracts.rules.used_items import as_ordered
 from emporium.core.ledger.order_book import OrderBook
@@ -154,7 +149,8 @@ def detail_lines(
         expiry = time_text(order.expires_at) if order.state in (HELD, EXPIRED) else ""
         customer = for_spreadsheet(order.customer)
         shared = (order.side, order.state, customer, time_text(order.stamp), expiry)
-        cells = [each.kind.cell(order_values(order)[each.name]) for each in later]
+        attributes = order_attributes(order)
+        cells = [each.kind.cell(getattr(attributes, each.name)) for each in later]
         if keys:
             cells.append(for_spreadsheet(order.request_id))
         cells += times(order)

@@ -201,8 +201,8 @@ def export(
     failures: dict[str, str] = {}  # by replica
     copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
     catalogs: dict[str, ReplayedState] = {}  # by chain hash, so that equal states are kept once
-    # Equal ledgers give equal files, and copying them is many times as fast as decoding the rows.
-    order_files: dict[tuple[int, str, bool], list[Path]] = {}
+    # Equal states give equal files, and copying them is many times as fast as formatting them.
+    written: dict[object, list[Path]] = {}
 
     def path_of(name: str, file: str) -> Path:
         return target / name.replace("-", "") / file
@@ -211,11 +211,13 @@ def export(
         # If an earlier export wrote the order details, write them again to keep them current.
         details = edition.name == SHOP or os.path.lexists(path_of(name, DETAILS.file))
         has_orders = not isinstance(state.machine, CatalogState)
-        ledger = source.sales.length, source.sales.chain, details
-        if has_orders and ledger in order_files:
-            with _reading(source.name, progress):
-                deque(source.sales.rows.texts(), maxlen=0)  # raises for a corrupt row
-            tables = [(each.name, _text_of(each)) for each in order_files[ledger]]
+        ledger = source.sales
+        content = (ledger.length, ledger.chain, details) if has_orders else state.digest
+        if content in written:
+            if has_orders:
+                with _reading(source.name, progress):
+                    deque(ledger.rows.texts(), maxlen=0)  # raises for a corrupt row
+            tables = [(each.name, _text_of(each)) for each in written[content]]
         else:
             tables = _tables_of(
                 state, source, edition, progress, like, details=details, decimals=decimals
@@ -225,8 +227,7 @@ def export(
             copy = _Copy(name, (state.epoch, state.index), path, sha256_of(path))
             copies[file].append(copy)
             yield f"{path}  sha256 {copy.sha256}"
-        if has_orders:
-            order_files[ledger] = [path_of(name, file) for file, _ in tables]
+        written[content] = [path_of(name, file) for file, _ in tables]
 
     for name in sorted(names):  # the catalog comes first
         progress(f"reading {name}")

@@ -161,6 +161,15 @@ def test_equal_ledgers_are_decoded_once(folder, monkeypatch):
     assert files["order2/orders.csv"] == files["order0/orders.csv"]
 
 
+def test_equal_catalogs_are_formatted_once(folder, monkeypatch):
+    write_crashed_store(folder)
+    monkeypatch.setattr(tables, "page_text", formatted := Mock(wraps=tables.page_text))
+    _, files = export(folder)
+    behind, first, second = (files[f"catalog{number}/catalog.csv"] for number in range(3))
+    assert behind != first == second
+    assert formatted.call_count == 2
+
+
 def test_a_corrupt_catalog_row_fails_the_export_but_spares_the_recorded_orders(folder, capsys):
     write_crashed_store(folder)
     for name in ("catalog-1", "catalog-2"):
