@@ -22,7 +22,7 @@ import signal
 import sqlite3
 import sys
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from pathlib import Path
 from typing import BinaryIO
@@ -184,7 +184,7 @@ def _delete(folder: Path, name: str) -> None:
     shutil.rmtree(path)
 
 
-def _place(folder: Path) -> None:
+def _place(folder: Path, lines: Iterable[str]) -> None:
     try:
         from emporium.core.ledger.sales import keys_of_rows  # noqa: PLC0415
         from emporium.core.ops.errors import DataFolderInUse, JournalError  # noqa: PLC0415
@@ -194,15 +194,10 @@ def _place(folder: Path) -> None:
             f"the pod runs another release than this command ({error}); use that release's"
             " `emporium pods`"
         )
-    lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
     try:
         print(*place_restore([folder], lines, keys_of_rows))
     except (DataFolderInUse, JournalError) as error:
         sys.exit(f"{type(error).__name__}: {error}")
-    finally:
-        # A repeated restore needs no rows, but `kubectl exec` hangs while its input is unread.
-        while sys.stdin.buffer.read(2**20):
-            pass
     # Remove the old store's recorded settings. The caller has checked that the new state matches
     # the pods' settings, and the replica records those when it starts.
     (folder / _DECIMALS).unlink(missing_ok=True)
@@ -220,7 +215,14 @@ def main(arguments: list[str]) -> int:
             case ["earlier"]:
                 _copy_earlier(folder, sys.stdout.buffer)
             case ["place"]:
-                _place(folder)
+                lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
+                try:
+                    _place(folder, lines)
+                finally:
+                    # A repeated or failed restore needs no rows, but `kubectl exec` hangs while its
+                    # input is unread.
+                    while lines.buffer.read(2**20):
+                        pass
             case ["read", name]:
                 with _named(name, _backups(folder)).open("rb") as file:
                     shutil.copyfileobj(file, sys.stdout.buffer)

@@ -70,11 +70,14 @@ def test_its_file_names_are_those_of_a_replica():
     assert in_pod._PRIVATE == PRIVATE_FILE
 
 
-def test_place_reads_all_input_even_if_it_needs_no_rows(tmp_path):
-    """`kubectl exec` hangs on unread input. A repeated restore also stops after the first line."""
+@pytest.mark.parametrize("missing", ["", "emporium.core.storage.restore"])
+def test_place_reads_all_input_even_if_it_needs_no_rows(tmp_path, missing):
+    """`kubectl exec` hangs on unread input. A repeated restore also stops after the first line, and
+    a pod of another release, which lacks a module, before it."""
+    program = f"import sys; sys.modules[{missing!r}] = None; exec({pods.in_pod_source()!r})"
     (state := tmp_path / "state").write_bytes(b"no backup\n" * 200_000)
     with state.open("rb", buffering=0) as file:
-        command = [sys.executable, "-c", pods.in_pod_source(), "place"]
+        command = [sys.executable, "-c", program, "place"]
         env = {"EMPORIUM_DATA_DIR": str(tmp_path / "replica")}
         done = subprocess.run(command, stdin=file, env=env, capture_output=True, check=False)
         assert (done.returncode, file.tell()) == (1, state.stat().st_size)
