@@ -108,7 +108,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             while page.next:
                 (page, rows), chunk = await overlapped(read(page.at, page.next), rows)
                 yield chunk
-            yield rows()
+            with access.required_throughout(limits, access.READ):
+                chunk = rows()
+            yield chunk
 
         header = (*COLUMNS, "title") if titled else COLUMNS
         body = first_rows() if after else csv_lines([header]).encode() + first_rows()

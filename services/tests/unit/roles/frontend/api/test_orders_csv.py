@@ -3,12 +3,15 @@
 import csv
 import http.client
 import socket
+from itertools import islice
 
 import pytest
 
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.messages.order_selection import SelectOrders
+from emporium.core.http.web import access
 from emporium.core.ledger import order_scan
+from emporium.core.ops import errors
 from emporium.core.ops.telemetry.audit_log import AuditLog
 from emporium.roles.frontend.api.bodies import fields
 from emporium.roles.frontend.api.routes import order_reports
@@ -96,6 +99,18 @@ def test_the_next_page_is_requested_before_a_page_is_formatted(monkeypatch):
     monkeypatch.setattr(order_reports, "_csv_of", counting)
     assert numbers(download(store)) == list(range(1, COUNT + 1))
     assert requested == [1, 3, 4, 5, 6, 6]
+
+
+@pytest.mark.parametrize("received", [1, 2])
+def test_no_page_follows_the_loss_of_access(monkeypatch, received):
+    """The last of the three pages is read before the second is sent."""
+    monkeypatch.setattr(fields, "MOST_ORDERS", 100)
+    with filled().client.get("/v1/orders.csv", headers=OPERATOR) as response:
+        chunks = response.iter_encoded()
+        assert len(list(islice(chunks, received))) == received
+        monkeypatch.setattr(access, "has", lambda *_: False)
+        with pytest.raises(errors.Unauthorized):
+            next(chunks)
 
 
 @pytest.mark.parametrize("path", ["/v1/orders", "/v1/orders.csv", "/v1/events"])
