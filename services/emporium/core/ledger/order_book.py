@@ -87,10 +87,9 @@ class OrderBook:
     ledger row `last`. `known_row` spares the search for an order's row, unless it returns 0."""
 
     def __init__(
-        self, ledger: Ledger, last: float = inf, known_row: Callable[[int], int] | None = None
+        self, ledger: Ledger, last: float = inf, known_row: Callable[[int], int] = lambda _: 0
     ) -> None:
-        self._ledger, self._last = ledger, last
-        self._known_row = known_row or ledger.recent_row
+        self._ledger, self._last, self._known_row = ledger, last, known_row
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
         # By owner, the number of the newest row that states the owner's total. `release_units`
         # caches its lookups here, and an entry is dropped when the owner is evicted from `_units`.
@@ -402,7 +401,7 @@ class OrderBook:
         most one order, so a probe that is off by n orders is off by at least n rows. The first
         probes assume that the orders are spread evenly over the rows."""
         ledger = self._ledger
-        if row := self._known_row(number):
+        if row := ledger.recent_row(number) or self._known_row(number):
             return row
         low, high = number, number + ledger.length - ledger.orders
         estimate, probes = number * ledger.length // ledger.orders, 0

@@ -63,7 +63,9 @@ def store_with_gaps():
     return store
 
 
-def test_a_search_probes_only_for_orders_that_the_index_cannot_locate():
+@pytest.mark.parametrize("recent", [0, 100])
+def test_a_search_probes_only_for_old_orders_that_the_index_cannot_locate(monkeypatch, recent):
+    monkeypatch.setattr("emporium.core.ledger.sales._RECENT_ORDERS", recent)
     ledger = store_with_gaps().state.ledger
     index = OrderIndex(ledger)
     while not index.extend(ledger.length):
@@ -80,7 +82,7 @@ def test_a_search_probes_only_for_orders_that_the_index_cannot_locate():
             assert scan.step(index)
         return scan.page().orders[0].number, probe.called
 
-    assert [search(0), search(42), search(70)] == [(7, False), (49, True), (77, False)]
+    assert [search(0), search(42), search(70)] == [(7, False), (49, not recent), (77, False)]
 
 
 @pytest.mark.parametrize("newest_first", [False, True])
