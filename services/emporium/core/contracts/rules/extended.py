@@ -91,12 +91,11 @@ def extended[R: Struct](record: R, attributes: Attributes | None) -> R:
 
 def item_values(item: object) -> dict[str, Any]:
     """Return the attributes of any kind of item record by name, with defaults for missing ones."""
-    return _values(item, SHOWN_ITEM_ATTRIBUTES)
-
-
-def order_values(order: object) -> dict[str, Any]:
-    """Like `item_values`, for a cart, an order or a change of an order."""
-    return _values(order, ORDER_ATTRIBUTES)
+    shown = shown_attributes(item)
+    return {
+        each.name: getattr(item if each.name in _OWN_FIELDS else shown, each.name, each.default)
+        for each in SHOWN_ITEM_ATTRIBUTES
+    }
 
 
 def attributes_of(item: object) -> ItemAttributes:
@@ -183,11 +182,3 @@ def batch_of[Batch: (events.ItemBatch, shop.CreateItems, shop.EditItems)](batch:
         each if extension(each) else _EXTENDED[type(each)](*astuple(each)) for each in batch.items
     )
     return cast("Batch", _EXTENDED[type(batch)](astuple(batch)[0], tuple(items)))
-
-
-def _values(record: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
-    shown = shown_attributes(record)
-    return {
-        each.name: getattr(record if each.name in _OWN_FIELDS else shown, each.name, each.default)
-        for each in attributes
-    }

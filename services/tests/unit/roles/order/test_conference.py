@@ -15,7 +15,7 @@ from emporium.core.contracts.rules import shop_limits
 from emporium.core.contracts.rules.extended import (
     batch_of,
     editing,
-    order_values,
+    order_attributes,
     with_item_values,
     with_order_values,
 )
@@ -67,7 +67,7 @@ def lines(result):
 def successors(shop):
     """The `replaced_by` of each order."""
     orders = shop.ask(requests.ListOrders(0, 0, "linearizable")).orders
-    return [order_values(each)["replaced_by"] for each in orders]
+    return [order_attributes(each).replaced_by for each in orders]
 
 
 def restart(shop):
@@ -233,9 +233,9 @@ def test_a_partial_refund_keeps_its_price_and_seats_despite_concurrent_buyers(sh
 
 def links(order):
     """The `replaces` and `replaced_by` of an order, which never keeps the other order's key."""
-    values = order_values(order)
-    assert not values.get("replaces_request_id")
-    return values["replaces"], values["replaced_by"]
+    values = order_attributes(order)
+    assert not values.replaces_request_id
+    return values.replaces, values.replaced_by
 
 
 @pytest.mark.parametrize(
