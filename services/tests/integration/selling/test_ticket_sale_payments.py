@@ -250,6 +250,13 @@ def test_a_refund_leaves_transferred_tickets_alone(store, shop):
     assert (shop.staff("refund", session["id"]), shop.refunds(session)) == (0, [200])
 
 
+def test_release_holds_leaves_a_hold_of_another_program(store, shop):
+    shop.checkout("bob", seat=1)
+    assert shop.carts.store.place_order({"seat": 1}, customer="box office", hold_seconds=900)
+    assert shop.staff("release-holds") == 0
+    assert states(store) == ["cancelled", "held"]
+
+
 def test_release_holds_reads_no_sold_order(store, shop):
     """Its work depends on the holds, and not on the size of the sale."""
     assert shop.notify(shop.pay(shop.checkout("ada", seat=1))) == 200
