@@ -363,7 +363,8 @@ class Operations(Call):
     ) -> list[Order]:
         """Read all orders that have a number above `after` and match the filters. `item` is an id
         or a list of up to 25 ids, of which an order must contain one. `q` is a whole reference, or
-        a part of a customer in any letter case. The call needs a token. Raises StoreError."""
+        a part of a customer in any letter case. The list shows one instant. The call needs a token.
+        Raises StoreError."""
         items = item if item is None or isinstance(item, str) else ",".join(item)
         filters = _given(customer=customer, item=items, state=state, reference=reference, q=q)
         found: list[Order] = []
@@ -377,6 +378,7 @@ class Operations(Call):
             if following <= after:
                 raise StoreError("/v1/orders: received the same page twice")
             after = following
+            filters |= _given(at=page.get("at"))
 
     async def read_events(
         self, after: str = "", wait_s: float = 0, deadline_s: float | None = None

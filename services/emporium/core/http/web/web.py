@@ -180,7 +180,7 @@ def form_fields(query: bytes, *known: str) -> dict[str, str]:
 def _parse_query(query: bytes) -> tuple[tuple[str, str], ...]:
     try:
         pairs = urllib.parse.parse_qsl(
-            query.decode("ascii"),
+            query.decode("ascii").removesuffix("&"),
             keep_blank_values=True,
             strict_parsing=True,
             errors="strict",

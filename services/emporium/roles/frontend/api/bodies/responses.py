@@ -86,11 +86,12 @@ class Order(Struct):
 
 class OrderPage(Struct):
     """A page of orders, oldest first. `watermark` is the highest order number. `next` is the
-    `after` value for the next page, or null."""
+    `after` value for the next page, or null. Also pass `at`, if the page has it."""
 
     orders: list[Order]
     watermark: int
     next: int | None
+    at: str | UnsetType = UNSET
 
 
 class LedgerPage(Struct):

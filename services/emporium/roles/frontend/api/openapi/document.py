@@ -211,7 +211,7 @@ def _orders() -> Document:
         security=[{}, *SELLER],
         description=f"{_OPEN_TEXT}\n\n{_REPLACES_TEXT}",
     )
-    page = answers({200: body("At most `limit` orders", "OrderPage")}, 401, 409)
+    page = answers({200: body("At most `limit` orders", "OrderPage")}, 401, 409, 410)
     found = answers({200: body("The order", "Order")}, 401, 404)
     asked = answers({200: body("The outcome", "PurchaseState")}, 401)
     return {
@@ -224,7 +224,7 @@ def _orders() -> Document:
                 "After",
                 "Read",
                 "OrderLimit",
-                *("Customer", "OrderedItem", "State", "Reference", "OrderSearch"),
+                *("Customer", "OrderedItem", "State", "Reference", "OrderSearch", "OrdersAt"),
                 security=READER,
             ),
         },
@@ -323,6 +323,7 @@ def _parameters() -> Document:
         "State": declared(order_lists.STATE),
         "Reference": declared(order_lists.REFERENCE),
         "OrderSearch": declared(order_lists.SEARCH),
+        "OrdersAt": declared(order_lists.AT),
         "OrderLimit": declared(fields.ORDER_LIST_LIMIT),
         "Read": declared(fields.READ),
         "IdempotencyKey": declared(fields.KEY) | {"required": True},

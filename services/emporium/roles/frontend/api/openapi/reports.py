@@ -18,6 +18,7 @@ from emporium.roles.frontend.api.routes import (
     availability,
     item_export,
     item_preview,
+    order_lists,
     order_reports,
     sales,
 )
@@ -55,7 +56,7 @@ def paths() -> Document:
         security=READER,
     )
     export["parameters"] += map(
-        declared, (order_reports.LIMIT, order_reports.AT, order_reports.TITLES)
+        declared, (order_reports.LIMIT, order_lists.AT, order_reports.TITLES)
     )
     history = operation(
         "showOrderHistory",

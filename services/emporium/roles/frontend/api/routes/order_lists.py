@@ -5,7 +5,7 @@ From feature level 7 on, the order group's leader applies the filters. Below tha
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Annotated, Final, NamedTuple
 
 from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
@@ -20,11 +20,11 @@ from emporium.core.contracts.messages.reports import ListOrdersAt, OrdersAt
 from emporium.core.contracts.messages.shop_requests import CursorInvalid
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL
 from emporium.core.contracts.rules.plain_purchases import as_order
-from emporium.core.http.web.validation import Parameter
+from emporium.core.http.web.validation import Parameter, string
 from emporium.core.ops import errors
 from emporium.roles.frontend.api.bodies import fields
 from emporium.roles.frontend.api.routes.sales import ItemIds
-from emporium.roles.frontend.events.cursors import Cursor, CursorGone
+from emporium.roles.frontend.events.cursors import PATTERN, Cursor, CursorGone
 from emporium.roles.frontend.routing import feature_level
 from emporium.roles.frontend.routing.order_reader import OrderReader, Page
 from emporium.roles.frontend.routing.reading import LEADER_FIRST
@@ -44,6 +44,12 @@ SEARCH: Final = Parameter[str](
     " accents. It reads every order, so prefer `reference` or `customer`",
 )
 FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name, REFERENCE.name, SEARCH.name)
+AT: Final = Parameter[str](
+    "at",
+    "query",
+    Annotated[str, string(PATTERN, "must be the `at` value of the list's first page")],
+    "The `at` of the first page, so that all pages show the same instant; by default, now",
+)
 
 
 class Listed(NamedTuple):
@@ -73,12 +79,17 @@ class OrderLister:
         self._query: type[SelectOrders] = SearchOrders if any(search) else SelectOrders
         self._orders, self._scans = orders, bool(items or self._wanted.state or any(search))
 
-    async def oldest(self, after: int, limit: int, level: str) -> Listed:
-        """Read up to `limit` matching orders with numbers above `after`, oldest first. `level` is
-        the read consistency level."""
-        if self._scans and level != LOCAL and self._has(SelectOrders):
-            return await self._select(self._query(self._wanted, after, limit))
-        return self._filtered(await self._orders.page(after, limit, level, self._wanted.customer))
+    async def oldest(self, at: Cursor, after: int, limit: int, level: str = LINEARIZABLE) -> Listed:
+        """Read up to `limit` matching orders with numbers above `after`, oldest first, as they were
+        at the ledger position `at`. Position 0 is the newest, and only then does the read
+        consistency `level` apply. Raises CursorGone."""
+        customer = self._wanted.customer
+        if not at.position and (level == LOCAL or not self._has(ListOrdersAt)):
+            return self._filtered(await self._orders.page(after, limit, level, customer))
+        if self._scans and self._has(SelectOrders):
+            return await self._select(self._query(self._wanted, after, limit, *at))
+        page = await self._ask(ListOrdersAt(after, limit, customer, *at), OrdersAt)
+        return self._filtered(page, str(Cursor(page.position, page.chain)))
 
     async def newest(self, before: int, limit: int) -> Listed:
         """Read up to `limit` matching orders with numbers below `before` (0 for no bound), newest
@@ -88,15 +99,11 @@ class OrderLister:
         found, rest = await self._orders.newest(before, limit, self._wanted.customer)
         return Listed(self._matching(found), rest)
 
-    async def as_of(self, at: Cursor, after: int, limit: int) -> Listed:
-        """Like `oldest`, but shows the orders as they were at the ledger position `at`. Raises
-        CursorGone."""
+    async def with_times(self, at: Cursor, after: int, limit: int) -> Listed:
+        """Like `oldest`, but also reads the `times` if the feature level allows that."""
         if self._has(SelectOrders):
             return await self._select(self._query(self._wanted, after, limit, *at))
-        if not (at.position or self._has(ListOrdersAt)):
-            return await self.oldest(after, limit, LINEARIZABLE)
-        page = await self._ask(ListOrdersAt(after, limit, self._wanted.customer, *at), OrdersAt)
-        return self._filtered(page, str(Cursor(page.position, page.chain)))
+        return await self.oldest(at, after, limit)
 
     def _has(self, query: type[SelectOrders | ListOrdersAt]) -> bool:
         return feature_level.known_enabled(self._orders.cluster, query.min_level)
@@ -111,7 +118,9 @@ class OrderLister:
     ) -> Response:
         found = await self._orders.reader.ask_async("order", query, LEADER_FIRST)
         if isinstance(found, CursorInvalid):
-            raise CursorGone(Cursor(query.position, query.chain), "start the download again")
+            raise CursorGone(
+                Cursor(query.position, query.chain), "read the list again from its first page"
+            )
         if not isinstance(found, kind):
             raise errors.NotServing("unexpected response from the order replica")
         return found

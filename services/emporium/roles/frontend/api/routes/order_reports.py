@@ -6,7 +6,7 @@ Class names and docstrings are published in the OpenAPI document.
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Annotated, Final, Literal
+from typing import Final, Literal
 
 from flask import Blueprint
 from msgspec import Struct
@@ -21,14 +21,14 @@ from emporium.core.contracts.rules.spreadsheet import as_text
 from emporium.core.http.web import access, audit, web
 from emporium.core.http.web.loop_routes import async_route
 from emporium.core.http.web.replies import Reply, json_reply
-from emporium.core.http.web.validation import Parameter, string
+from emporium.core.http.web.validation import Parameter
 from emporium.core.ops import errors
 from emporium.core.ops.coroutines import overlapped
 from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.bodies.representations import order_of, timestamp
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
 from emporium.roles.frontend.api.routes.item_export import pages
-from emporium.roles.frontend.api.routes.order_lists import FILTERS, Listed, OrderLister
+from emporium.roles.frontend.api.routes.order_lists import AT, FILTERS, Listed, OrderLister
 from emporium.roles.frontend.api.routes.sales import read_figures
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.events import cursors
@@ -41,12 +41,6 @@ COLUMNS: Final = (
     *("order", "placed_at", "state", "customer", "side"),
     *("item", "quantity", "price", "amount", "replaces", "replaced_by"),
     *("confirmed_at", "cancelled_at", "reference"),
-)
-AT: Final = Parameter[str](
-    "at",
-    "query",
-    Annotated[str, string(cursors.PATTERN, "must be the `at` value of a `Link` header")],
-    "The ledger position to show, from the `Link` header; by default the newest",
 )
 TITLES: Final = Parameter[str](
     "titles",
@@ -87,7 +81,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         position = cursors.Cursor.parse(at)
         with access.required_throughout(limits, access.READ):
             async with single_permit():
-                page = await lister.as_of(position, after, limit or fields.MOST_ORDERS)
+                page = await lister.with_times(position, after, limit or fields.MOST_ORDERS)
                 titles = await _titles(dependencies, page.orders) if titled else {}
         audit.export_orders(limits, [order.number for order in page.orders])
         return page, partial(_csv_of, page, titles, dependencies.price_decimals)

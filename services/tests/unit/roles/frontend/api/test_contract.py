@@ -178,7 +178,8 @@ def of_carts_and_items(edition: str) -> None:
     shop.store.longest_page = 1
     ask(shop.client, "exportOrders", "limit=1")
     shop.connections.rule = lambda *_: CursorInvalid()
-    ask(shop.client, "exportOrders", f"at=1-{'0' * 32}")
+    for operation in "exportOrders", "listOrders":
+        ask(shop.client, operation, f"at=1-{'0' * 32}")
     for name, failure in (
         ("createItems", TakeConflict()),
         ("changeItems", TakeConflict()),

@@ -1,0 +1,52 @@
+"""A list of orders shows one instant, however many pages it takes."""
+
+import pytest
+
+from emporium import Client
+from emporium.admin.items.order_search import scan
+from emporium.roles.order import state_reads
+from tests.support.fakes.gateway import forward, gateway
+from tests.support.in_memory.frontend import OPERATOR, TOKEN
+from tests.support.in_memory.wired_frontend import WiredFrontend
+from tests.support.in_memory.wired_shop import cancel, cart, edit
+
+
+def with_client(client, filters):
+    return [(each.number, each.state) for each in client.orders(**filters)]
+
+
+def with_command(client, filters):
+    return [(each["number"], each["state"]) for each in scan(client, filters)]
+
+
+@pytest.fixture
+def store(monkeypatch):
+    """Five orders, in pages of two."""
+    monkeypatch.setattr(state_reads, "PAGE_ORDERS", 2)
+    store = WiredFrontend(level=8)
+    store.shop.operate(edit("a", stock=99))
+    for _ in range(5):
+        store.shop.ask(cart(("a", 1), customer="ada"))
+    return store
+
+
+@pytest.mark.parametrize("read", [with_client, with_command])
+@pytest.mark.parametrize("filters", [{}, {"state": "confirmed"}, {"customer": "ada"}])
+def test_writes_between_pages_do_not_change_the_list(store, read, filters):
+    """Otherwise an order that has been read and its replacement would both count as confirmed."""
+    send = forward(store)
+
+    def after_writes(request):
+        store.shop.race(cancel(1), cancel(4), cart(("a", 1), customer="ada"))
+        return send(request)
+
+    with gateway(send, after_writes, send) as address, Client(address, token=TOKEN) as client:
+        assert read(client, filters) == [(number, "confirmed") for number in range(1, 6)]
+        assert (6, "confirmed") in read(client, filters)
+
+
+def test_the_instant_of_another_history_is_rejected(store):
+    """A query may end with a separator."""
+    position = store.client.get("/v1/orders?", headers=OPERATOR).json["at"].partition("-")[0]
+    response = store.client.get(f"/v1/orders?after=2&at={position}-{'0' * 32}&", headers=OPERATOR)
+    assert response.status_code == 410
