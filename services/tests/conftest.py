@@ -59,6 +59,8 @@ if _BYPASSED != "*":
     _BYPASSED = f"localhost,127.0.0.1,127.0.0.0/8,::1,{_BYPASSED}".rstrip(",")
 os.environ.update(no_proxy=_BYPASSED, NO_PROXY=_BYPASSED, NETRC=os.devnull)
 os.environ.pop("EMPORIUM_STORE_DIR", None)  # also for the fixtures that outlive a test
+for _name in "MAKEFLAGS", "ARGS":  # `make test ARGS=-x` must not reach the tests' own calls of make
+    os.environ.pop(_name, None)
 
 # Under nohup the tests' processes would inherit an ignored SIGHUP. A handler is not inherited.
 if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
