@@ -32,6 +32,7 @@ def run(designs: Sequence[Design], output: Path, console: Console, site: Site) -
     try:
         with stop_signals_interrupt():
             with shielded():
+                _keep_earlier(output / HTML, console)
                 report.write(output)
             for design in designs:
                 clear(design.name, output)
@@ -42,6 +43,13 @@ def run(designs: Sequence[Design], output: Path, console: Console, site: Site) -
     writer.show(console, *report.overview())
     console.line(f"Report: {output / HTML} and {output / MARKDOWN}")
     return 130 if interrupted else int(not report.passed)
+
+
+def _keep_earlier(page: Path, console: Console) -> None:
+    """Rename an earlier run's report, because this run may not finish."""
+    if page.exists():
+        written = time.strftime("%Y%m%d-%H%M%S", time.gmtime(page.stat().st_mtime))
+        console.line(f"Earlier report: {page.replace(page.with_stem(f'{page.stem}-{written}'))}")
 
 
 def _run_steps(report: DesignsReport, output: Path, console: Console, site: Site) -> None:

@@ -75,7 +75,7 @@ class DesignsReport:
         blocks = [*self.overview(), Paragraph(setup), Paragraph(LEGEND)]
         document = Document(TITLE, [*blocks, *map(self._design_section, self._designs)])
         writer.write_text(output / MARKDOWN, writer.markdown(document))
-        writer.write_text(output / HTML, writer.html(document))
+        writer.write_text(output / HTML, writer.html(document, output))
 
     def _verdict(self, design: Design, step: Step) -> Span:
         outcome = self._outcomes.get((design.name, step.title))

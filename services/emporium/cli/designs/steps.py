@@ -35,7 +35,7 @@ from emporium.local.modes import settings_of
 CLIENTS: Final = (1, 3, 5, 9)
 CUSTOMERS: Final = 5
 KILLS: Final = 2 * MIN_RUNS  # of followers and of leaders
-NO_HANDOVER: Final = "no killed leader handed over"
+NO_HANDOVER: Final = "each leader's crash was detected, not announced"
 IMAGES: Final = "images"
 EVALUATION, SWEEP = "evaluation.json", "sweep.json"
 

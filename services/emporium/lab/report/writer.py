@@ -3,6 +3,7 @@
 import json
 import re
 import textwrap
+from base64 import b64encode
 from collections.abc import Iterable, Sequence
 from html import escape
 from pathlib import Path
@@ -221,26 +222,28 @@ def element(tag: str, *children: str, **attributes: object) -> str:
     return _Markup(f"<{tag}{pairs}>" if tag == "img" else f"<{tag}{pairs}>{content}</{tag}>")
 
 
-def html(document: Document) -> str:
-    """The document as an HTML page, self-contained except for `Plot` files."""
+def html(document: Document, directory: Path = Path()) -> str:
+    """The document as a self-contained HTML page. It embeds the SVG file of each `Plot`, whose path
+    is relative to `directory`. Raises OSError."""
     return "\n".join(
         [
             '<!doctype html><html lang="en"><head><meta charset="utf-8">',
             '<meta name="viewport" content="width=device-width">',
             f"{element('title', document.title)}<style>{STYLE}</style></head><body>",
             element("h1", document.title),
-            *_html_blocks(document.blocks, 2),
+            *_html_blocks(document.blocks, 2, directory),
             "</body></html>\n",
         ]
     )
 
 
-def _html_blocks(blocks: Iterable[Block], level: int) -> Iterable[str]:
+def _html_blocks(blocks: Iterable[Block], level: int, directory: Path) -> Iterable[str]:
     for block in _visible(blocks):
         match block:
             case Section(title, content, anchor):
                 heading = _html_text(f"h{level}", title)
-                yield element("section", heading, *_html_blocks(content, level + 1), id=anchor)
+                children = _html_blocks(content, level + 1, directory)
+                yield element("section", heading, *children, id=anchor)
             case Paragraph(text):
                 yield _html_text("p", text)
             case Bullets(items, summary):
@@ -255,7 +258,8 @@ def _html_blocks(blocks: Iterable[Block], level: int) -> Iterable[str]:
             case Preformatted(source) | Included(source):
                 yield element("pre", source)
             case Plot(description, path):
-                yield element("img", src=quote(path), alt=description)
+                data = b64encode((directory / path).read_bytes()).decode()
+                yield element("img", src=f"data:image/svg+xml;base64,{data}", alt=description)
             case Drawing(svg):
                 yield svg
 

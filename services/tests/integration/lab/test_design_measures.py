@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import sys
+from base64 import b64decode
 from functools import partial
 from pathlib import Path
 
@@ -39,8 +40,7 @@ def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch)
     stream = io.StringIO()
     assert run(designs, tmp_path, Console(stream), ThisMachine()) == 0, stream.getvalue()
     files = re.findall('(?:src|href)="([^#]+?)"', (tmp_path / "report.html").read_text("utf-8"))
-    assert sorted(Path(each).suffix for each in files) == [".svg"] * 5
-    assert all((tmp_path / each).is_file() for each in files)
+    assert [b"<svg" in b64decode(each.partition(",")[2]) for each in files] == [True] * 5
 
 
 def test_ctrl_c_leaves_no_process(tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 import io
 import signal
+from base64 import b64encode
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -30,7 +31,7 @@ from emporium.lab.bench.course.parameter_sweep import (
 )
 from emporium.lab.bench.course.replica_kills import ReplicaKill
 from emporium.lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
-from emporium.lab.report.document import Paragraph
+from emporium.lab.report.document import Paragraph, Plot
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.lab.workload.customers import CustomerSettings
 from emporium.local.folder import StoreFolder
@@ -41,8 +42,9 @@ GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False
 def passes(design: str, output: Path, *_: object) -> Outcome:
     """A step that writes a file and passes."""
     (output / design / "images").mkdir(parents=True, exist_ok=True)
-    (output / design / "images" / "plot.svg").touch()
-    return Outcome([GOOD], [Paragraph(f"results of {design}")])
+    (output / design / "images" / "plot.svg").write_text("<svg/>")
+    plot = Plot("plot", f"{design}/images/plot.svg")
+    return Outcome([GOOD], [Paragraph(f"results of {design}"), plot])
 
 
 def crashes(*_: object) -> Outcome:
@@ -103,14 +105,18 @@ def test_a_bad_step_fails_the_run_but_not_the_others(step, reason: str, tmp_path
 
 
 def test_an_interrupted_run_does_not_show_the_earlier_one(tmp_path: Path) -> None:
-    """The remaining steps do not run, and a user's file stays."""
+    """The remaining steps do not run. A user's file stays, as does the earlier page with its
+    plots."""
     run_with(passes, tmp_path)
     (tmp_path / "bookstore" / "server.py").touch()
     code, _, report = run_with(interrupted, tmp_path)
     assert code == 130 and "Verdict: NOT passed" in report
     assert "results of" not in report
     files = {each.name for each in tmp_path.rglob("*") if each.is_file()}
-    assert files == {"server.py", "report.html", "report.md"}
+    (earlier,) = files - {"server.py", "report.html", "report.md"}
+    assert len(files) == 4
+    page = (tmp_path / earlier).read_text("utf-8")
+    assert "results of bookstore" in page and b64encode(b"<svg/>").decode() in page
 
 
 def test_an_unusable_site_ends_the_run(tmp_path: Path) -> None:
@@ -329,4 +335,5 @@ def test_a_sweep_rules_out_a_handover_only_by_its_cause(cause: str, *, judged: b
     points = [MeasuredPoint("frontend", 0, [CLIENTS])]
     kills = [replace(KILL, cause="silence"), replace(KILL, cause=cause)]
     checks = steps.sweep_checks(ParameterSweepResult(asked, {}, points, kills, CLIENTS, {}))
-    assert Outcome(checks).passed and any("hand" in each.name for each in checks) == judged
+    assert Outcome(checks).passed
+    assert (steps.NO_HANDOVER in [each.name for each in checks]) == judged

@@ -72,10 +72,11 @@ def test_empty_blocks_are_omitted():
     assert markdown(Bullets([]), DataTable(["a"], []), Preformatted(""), Paragraph("b")) == "b"
 
 
-def test_html_escapes_text_and_attributes_once():
+def test_html_escapes_text_and_attributes_once(tmp_path):
     """Nested elements are not escaped again."""
     text = '<i>"&'
-    page = writer.html(Document(text, [everywhere(text), Plot(text, "a.svg")]))
+    (tmp_path / "a.svg").write_text(text)
+    page = writer.html(Document(text, [everywhere(text), Plot(text, "a.svg")]), tmp_path)
     assert "<i>" not in page
     assert page.count(escape(text)) == 11
 
