@@ -6,7 +6,10 @@ import sqlite3
 
 from emporium import Client, CursorInvalidError, Event
 
+# A power failure can undo the last commits. Their cursor goes with them, so the feed repeats them.
 SCHEMA = """
+PRAGMA journal_mode = WAL;
+PRAGMA synchronous = NORMAL;
 CREATE TABLE IF NOT EXISTS feed AS SELECT '' AS cursor;
 CREATE TABLE IF NOT EXISTS stock (item TEXT PRIMARY KEY, available INTEGER);
 CREATE TABLE IF NOT EXISTS guests (number INTEGER, customer TEXT, item TEXT, tickets INTEGER);
