@@ -370,7 +370,12 @@ class Operations(Call):
         found: list[Order] = []
         self.limit(deadline_s)
         while True:
-            page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
+            try:
+                page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
+            except StoreError as error:
+                if error.status == HTTPStatus.BAD_REQUEST and filters.pop("at", None):
+                    continue  # a frontend of 0.7.0, during a rolling upgrade
+                raise
             found += map(order_from, page["orders"])
             following = page["next"]
             if following is None:

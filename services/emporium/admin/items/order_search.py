@@ -42,8 +42,6 @@ def scan(
         if not (reached := page.get("next")):
             return
         given[cursor] = reached
-        if "at" in page:
-            given["at"] = page["at"]
         left = reached - 1 if newest_first else page["watermark"] - reached
         progress(f"Searching the orders: {left:,} left")
 

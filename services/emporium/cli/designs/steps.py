@@ -149,7 +149,8 @@ def caching_and_failures(
     checks = sweep_checks(result)
     blocks: list[Block] = [*experiments(result, f"{design}/{IMAGES}")]
     if all(check.name != NO_HANDOVER for check in checks):
-        blocks.append(Paragraph(f"Not judged: {NO_HANDOVER}. The logs lack a takeover's cause."))
+        text = f"Not judged: whether {NO_HANDOVER}. The logs lack a takeover's cause."
+        blocks.append(Paragraph(text))
     return Outcome(checks, blocks)
 
 

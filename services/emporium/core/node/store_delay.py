@@ -14,13 +14,14 @@ from emporium.core.contracts.messages.catalog_requests import ChangeItem, QueryI
 from emporium.core.contracts.messages.failures import Overloaded
 from emporium.core.contracts.messages.offers import ReadOffers
 from emporium.core.contracts.messages.order_requests import Purchase, ReadOrder
+from emporium.core.contracts.messages.reports import ListOrdersAt
 from emporium.core.node.node import Context, Service
 from emporium.core.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
 
 DELAYED: Final = (
     *(QueryItem, QueryTopic, ChangeItem, Purchase, ReadOrder),
     *(shop.SearchItems, shop.CreateItems, shop.EditItems),
-    *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders, ReadOffers),
+    *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders, ListOrdersAt, ReadOffers),
 )
 """The client requests, each of which counts as one access to the catalog or order storage."""
 WAITING_LIMIT: Final = 4_096

@@ -194,7 +194,7 @@ class StateReads:
         if (at := self._position(query)) is None:
             return CursorInvalid()
         page = OrderBook(ledger, at[0]).page(query.after, limit, query.customer)
-        return OrdersAt(*page, ledger.orders, *at)
+        return OrdersAt(*page, ledger.orders_at(at[0]), *at)
 
     def _position(self, query: ListOrdersAt | SelectOrders) -> tuple[int, str] | None:
         """The ledger position (row number, chain hash) as of which the query reads. None if the

@@ -2,21 +2,17 @@
 
 import pytest
 
-from emporium import Client
-from emporium.admin.items.order_search import scan
+from emporium import Client, StoreError
 from emporium.roles.order import state_reads
-from tests.support.fakes.gateway import forward, gateway
+from tests.support.fakes.gateway import forward, gateway, respond
 from tests.support.in_memory.frontend import OPERATOR, TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import cancel, cart, edit
+from tests.unit.client.test_client_gateways import problem
 
 
-def with_client(client, filters):
+def read(client, filters):
     return [(each.number, each.state) for each in client.orders(**filters)]
-
-
-def with_command(client, filters):
-    return [(each["number"], each["state"]) for each in scan(client, filters)]
 
 
 @pytest.fixture
@@ -30,9 +26,8 @@ def store(monkeypatch):
     return store
 
 
-@pytest.mark.parametrize("read", [with_client, with_command])
 @pytest.mark.parametrize("filters", [{}, {"state": "confirmed"}, {"customer": "ada"}])
-def test_writes_between_pages_do_not_change_the_list(store, read, filters):
+def test_writes_between_pages_do_not_change_the_list(store, filters):
     """Otherwise an order that has been read and its replacement would both count as confirmed."""
     send = forward(store)
 
@@ -43,6 +38,32 @@ def test_writes_between_pages_do_not_change_the_list(store, read, filters):
     with gateway(send, after_writes, send) as address, Client(address, token=TOKEN) as client:
         assert read(client, filters) == [(number, "confirmed") for number in range(1, 6)]
         assert (6, "confirmed") in read(client, filters)
+
+
+def test_a_list_continues_at_a_frontend_of_0_7_0(store):
+    """That frontend does not know `at`. Any other rejection ends the list."""
+    send, reject = forward(store), respond(*problem(400, "malformed", "unknown parameter"))
+
+    def older(request):
+        return reject(request) if "at" in request.args else send(request)
+
+    with gateway(send, older) as address, Client(address, token=TOKEN) as client:
+        assert [number for number, _ in read(client, {})] == [1, 2, 3, 4, 5]
+    with (
+        gateway(send, reject) as address,
+        Client(address, token=TOKEN) as client,
+        pytest.raises(StoreError),
+    ):
+        client.orders()
+
+
+@pytest.mark.parametrize("query", ["", "state=confirmed", "customer=ada"])
+def test_the_watermark_is_that_of_the_instant(store, query):
+    """A poller that continues from the watermark must not skip the later orders."""
+    at = store.client.get("/v1/orders", headers=OPERATOR).json["at"]
+    store.shop.ask(cart(("a", 1), customer="ada"))
+    page = store.client.get(f"/v1/orders?after=4&at={at}&{query}", headers=OPERATOR).json
+    assert (page["watermark"], page["next"]) == (5, None)
 
 
 def test_the_instant_of_another_history_is_rejected(store):

@@ -48,7 +48,7 @@ AT: Final = Parameter[str](
     "at",
     "query",
     Annotated[str, string(PATTERN, "must be the `at` value of the list's first page")],
-    "The `at` of the first page, so that all pages show the same instant; by default, now",
+    "The `at` of the first page, so that all pages show the same instant. It overrides `read`",
 )
 
 
