@@ -61,6 +61,21 @@ def test_a_waiting_replica_accepts_its_nomination():
     assert s.leader("order") is replica
 
 
+def test_a_restarted_replica_that_its_leader_cannot_reach_delays_no_purchase(monkeypatch):
+    """The frontend counts it as serving, and sends it purchases in turn."""
+    s = Shop()
+    replica = s.store.replicas["order"][2]
+    replica.crash()
+    s.idle(2)
+    s.cut(s.leader("order"), replica, both=False)
+    replica.start()
+    while replica.replica not in s.frontend.view.serving("order"):
+        assert s.world.now < 10_000
+        s.idle(0.05)
+    monkeypatch.setattr(s.world, "chance", lambda _: True)  # every purchase goes in turn
+    assert all(s.customer.buy() for _ in range(3))
+
+
 def test_a_replica_does_not_wait_for_a_dead_peer():
     s = Shop()
     replica = s.store.replicas["catalog"][2]

@@ -3,6 +3,10 @@
 A request is forwarded at most once. While no leader is known, as during a transfer or failover,
 requests wait here briefly. Most elections finish within that time, and a rejection that names no
 leader does not help the client.
+
+A replica that has seen no leader since its start rejects requests at once, so that the frontend
+tries another. Its group usually has a leader, which may need many seconds to find the replica's new
+address (PROTOCOL 2.8).
 """
 
 from collections.abc import Generator
@@ -57,6 +61,8 @@ class Forwarding:
         """Forward a request, and return the leader's reply or an error reply. Return None if this
         replica has become the leader, so that the caller must serve the request itself."""
         if not _leader_known(context):
+            if context.epoch == 0:  # no leader since the start
+                return not_leader(context)
             if self._buffered >= BUFFER_LIMIT:
                 return HeldReply(Overloaded())
             until = min(context.now + BUFFER_MS, deadline)

@@ -218,6 +218,12 @@ def test_a_purchase_waits_at_most_a_second_for_a_leader_to_be_elected(primary: i
     assert isinstance(replica.call(TakeStock).payload, TakeStock)
 
 
+def test_a_replica_that_has_seen_no_leader_since_its_start_rejects_a_purchase_at_once() -> None:
+    replica = Orders(leading=False, epoch=0, leader=-1)
+    replica.ask(purchase(1), "one")
+    assert replica.said() == Said("one", NotLeader(-1, 0), 0, ())
+
+
 def test_the_earliest_deadline_of_the_purchases_waiting_for_a_leader_sets_the_wake_up_time() -> (
     None
 ):
