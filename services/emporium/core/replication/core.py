@@ -547,6 +547,7 @@ class Core:
         if heartbeat.group != replica.group:
             return
         peer.heartbeat, replica.seen_epoch = heartbeat, max(replica.seen_epoch, heartbeat.epoch)
+        peer.heartbeat_received = peer.received
         replica.lag.observe(replica.now, replica.applied, heartbeat.commit)
         if not heartbeat.caught_up or heartbeat.gives_way or peer.id in replica.suspects:
             peer.steady_since = math.inf

@@ -29,6 +29,7 @@ class PeerState:
     received: float = -math.inf  # when the last message of any kind came
     steady_since: float = math.inf  # since when it has been continuously healthy and caught up
     heartbeat: Heartbeat | None = None
+    heartbeat_received: float = -math.inf  # when `heartbeat` came
     dead: bool = False  # a probe's connection was refused, and no message has arrived since
     probing: bool = False  # a probe is under way
 

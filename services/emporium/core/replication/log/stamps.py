@@ -128,12 +128,18 @@ class StampedTime:
             self._ceiling = max(self._value, latest)
 
     def _voters_clocks(self) -> dict[int, int]:
+        """The voters' wall clocks by id, as far as recent heartbeats show them.
+
+        After a partition, any message makes a peer alive again, while its last heartbeat may be
+        from before a step back and its reset. With the new shift, that clock would be ahead.
+        """
         replica = self.replica
         clocks = {
             peer.id: peer.heartbeat.clock
             for peer in replica.peers.values()
             if peer.heartbeat is not None
             and replica.alive(peer)
+            and replica.now - peer.heartbeat_received <= replica.timeout
             and replica.counts(peer.id, peer.incarnation)
         }
         if replica.voter:

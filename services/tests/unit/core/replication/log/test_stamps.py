@@ -29,6 +29,13 @@ from tests.support.in_memory.parts import Parts
 DAY_MS = 24 * 60 * 60 * 1000
 
 
+def hear(parts: Parts, sender: int, clock: int, stamp: int = 0) -> None:
+    """A heartbeat with this wall clock arrives."""
+    peer = parts.peer(sender)
+    peer.heartbeat = replace(status.heartbeat(Parts(sender).replica, stamp), clock=clock)
+    peer.heartbeat_received = parts.replica.now
+
+
 def leader(*clocks: int, stamp: int = 0) -> tuple[Parts, StampedTime]:
     """Replica 0 begins to lead. The wall clocks of 0, 1 and 2; the newest stamp that 2 knows."""
     parts = Parts(0)
@@ -36,8 +43,7 @@ def leader(*clocks: int, stamp: int = 0) -> tuple[Parts, StampedTime]:
     own, *others = clocks
     parts.replica.clock = own
     for peer, clock in zip((1, 2), others, strict=True):
-        heartbeat = status.heartbeat(Parts(peer).replica, stamp if peer == 2 else 0)
-        parts.peer(peer).heartbeat = replace(heartbeat, clock=clock)
+        hear(parts, peer, clock, stamp if peer == 2 else 0)
     parts.lead()
     time.begin()
     return parts, time
@@ -152,9 +158,7 @@ def test_timestamps_follow_a_forward_jump_of_most_wall_clocks_only_gradually() -
     assert time.now() == 1_000
     parts.replica.clock = 9_000
     assert time.now() == 1_000
-    heartbeat = parts.peer(2).heartbeat
-    assert heartbeat is not None
-    parts.peer(2).heartbeat = replace(heartbeat, clock=8_000)
+    hear(parts, 2, 8_000)
     assert time.now() == 1_000
     parts.replica.now += 100
     assert time.now() == 1_101
@@ -170,7 +174,7 @@ def test_timestamps_catch_up_at_once_when_a_third_voter_confirms_the_later_of_tw
     parts.replica.clock = clocks[0]
     parts.lead()
     for peer, clock, expected in ((1, clocks[1], 1_000), (2, 9_000, 9_000)):
-        parts.peer(peer).heartbeat = replace(status.heartbeat(Parts(peer).replica, 0), clock=clock)
+        hear(parts, peer, clock)
         assert time.now() == expected
 
 
@@ -186,7 +190,6 @@ def test_timestamps_follow_a_leaders_clock_jump_at_once_only_if_a_peer_already_h
     for own, peers in ((1_000, {1: first}), (9_000, {1: 9_000, 2: 9_000})):
         parts.replica.clock = own
         for peer, clock in peers.items():
-            heartbeat = status.heartbeat(Parts(peer).replica, 0)
-            parts.peer(peer).heartbeat = replace(heartbeat, clock=clock)
+            hear(parts, peer, clock)
         found = time.now()
     assert found == expected

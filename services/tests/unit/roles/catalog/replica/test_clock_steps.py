@@ -31,6 +31,7 @@ class Catalog:
     def __init__(self, voters, level=CLOCK_LEVEL, **options):
         self.now, self.wall_error_ms = 0, 0
         self.own_errors_ms = {}  # by replica, instead of `wall_error_ms`
+        self.missing_heartbeats = set()  # the replicas that receive only the other messages
         self._numbers, self.nodes = count(1), {}
         self.logged_resets = 0
         data = data_set(ITEMS, level=level)
@@ -90,7 +91,8 @@ class Catalog:
             own = node.core.replica
             messages = [*effects.send_early, *effects.send]
             if effects.heartbeat:
-                messages += [(peer, effects.heartbeat) for peer in self.nodes if peer != own.id]
+                skipped = {own.id, *self.missing_heartbeats}
+                messages += [(to, effects.heartbeat) for to in self.nodes if to not in skipped]
             if effects.persist:
                 waiting.append((node, [fx.Persisted()]))
             for to, message in messages:
@@ -218,6 +220,28 @@ def test_a_replica_that_missed_a_manual_clock_reset_uses_the_new_time_once_it_le
     catalog.run(15_000)
     assert catalog.leader is absent
     assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+    assert catalog.open_holds == 1
+
+
+def test_a_replica_that_missed_a_clock_reset_ignores_the_clocks_in_its_old_heartbeats():
+    """Other messages show that its peers are alive before their next heartbeats arrive. With the
+    new shift, their clocks from before the step would be two days ahead of log time."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    absent = catalog.nodes.pop(0)
+    catalog.wall_error_ms = -48 * HOUR_MS
+    catalog.run(5_000)
+    catalog.reset()
+    catalog.nodes[0], catalog.missing_heartbeats = absent, {0}
+    for _ in range(30_000 // TICK_MS):
+        catalog.run(TICK_MS)
+        if absent.leading:
+            break
+    catalog.run(TICK_MS)
+    assert catalog.leader is absent
+    catalog.missing_heartbeats.clear()
+    catalog.run(2_000)
+    assert catalog.error_ms == pytest.approx(-48 * HOUR_MS, abs=500)
     assert catalog.open_holds == 1
 
 
