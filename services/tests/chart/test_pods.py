@@ -322,6 +322,7 @@ def test_the_newest_backup_is_fetched_out_of_its_volume(root, volume, tmp_path, 
     fetched = tmp_path / "fetched"
     run("pods", "fetch", fetched, *where)
     assert fetched.read_bytes() == made.read_bytes()
+    assert fetched.stat().st_mode & 0o077 == 0
     pod = json.loads((root / "bookstore-emporium-backup-volume").read_text("utf-8"))
     assert pod_security.violations(pod["spec"]) == []
     assert pod["spec"]["containers"][0]["command"][-1] == "wait"

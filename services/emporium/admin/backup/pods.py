@@ -190,7 +190,8 @@ class Pods:
         """Copy a backup of the release's CronJob out of its volume, and verify it. The default is
         the newest, provided that it has the orders of all the others. Raises LocalError."""
         ends: dict[str, Position | None] = {}
-        with self._backup_volume() as pod, path.open("xb") as file:
+        path.touch(mode=0o600, exist_ok=False)  # a backup has customers and their orders' keys
+        with self._backup_volume() as pod, path.open("wb") as file:
             if name is None:
                 found = json.loads(self._run_in(pod, "ends"))
                 ends = {each: Position(*end) if end else None for each, end in found.items()}
@@ -576,7 +577,7 @@ def check_fit(
         if (installed := _setting(each, "EDITION")) != edition:
             raise LocalError(
                 f"{source} has the edition {edition}, but the release has {installed}",
-                f"install a release with edition={edition} first",
+                f"uninstall it, delete its claims, and install it with edition={edition}",
             )
         if _decimals(each) != decimals:
             raise LocalError(
