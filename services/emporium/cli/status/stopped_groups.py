@@ -12,23 +12,28 @@ from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.contracts.roles import GROUPS
 
 _UNFINISHED: Final = (
-    "Do not scale the StatefulSets. Unless that `emporium restore` or `pods place` still runs,"
-    " repeat it, or see docs/operating/restore.md#abandoning-a-restore."
+    "Do not scale the StatefulSets or upgrade the release. Unless that `emporium restore` or"
+    " `pods place` still runs, repeat it, or see docs/operating/restore.md#abandoning-a-restore."
 )
 
 
 def with_causes(health: StoreHealth, release: Pods) -> StoreHealth:
-    """Add a stopped group or an unfinished restore to the problems. A stopped group explains the
-    other problems, so their remedies, which assume a fault, are dropped. Raises LocalError."""
+    """Add a stopped group or an unfinished restore to the problems. Either explains the other
+    problems, so their remedies, which assume a fault, are dropped. Raises LocalError."""
     sets, problems = {role: release.statefulset(role) for role in GROUPS}, health.problems
-    if not all(each["spec"]["replicas"] for each in sets.values()):
-        problems = tuple(replace(each, remedy="") for each in problems)
-    return replace(health, problems=(*_causes(release, sets), *problems))
+    # `helm upgrade` starts the groups of an unfinished restore, whose ledgers may then differ.
+    has_mismatch = any(each.kind == "ledger_mismatch" for each in problems)
+    if causes := tuple(_causes(release, sets, has_mismatch=has_mismatch)):
+        problems = (*causes, *(replace(each, remedy="") for each in problems))
+    return replace(health, problems=problems)
 
 
-def _causes(release: Pods, sets: dict[str, dict[str, Any]]) -> Iterator[HealthProblem]:
+def _causes(
+    release: Pods, sets: dict[str, dict[str, Any]], *, has_mismatch: bool
+) -> Iterator[HealthProblem]:
     stopped = {role: each for role, each in sets.items() if not each["spec"]["replicas"]}
-    if since := max(map(replacing_since, stopped.values()), default=""):
+    suspects = sets if has_mismatch else stopped
+    if since := max(map(replacing_since, suspects.values()), default=""):
         text = f"the restore of {since} is unfinished"
         yield HealthProblem("unfinished_restore", (*sets,), None, text, CRITICAL, _UNFINISHED)
         return
