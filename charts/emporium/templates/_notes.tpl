@@ -97,7 +97,7 @@ WARNING: faults is true. Anyone who can reach a frontend can use every route wit
 {{- if not $v.networkPolicy.enabled }}
 WARNING: networkPolicy.enabled is false. Any pod in the cluster can reach the internal ports.
 {{- end }}
-{{- if not (or $v.archive.url $v.backup.enabled) }}
-NOTE: without archive.url or backup.enabled, losing the volumes loses every order.
+{{- if not (or $v.archive.url (and $v.backup.enabled $v.backup.s3.bucket)) }}
+NOTE: without archive.url or backups to a bucket, losing the volumes loses every order.
 {{- end }}
 {{- end }}

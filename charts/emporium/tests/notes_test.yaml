@@ -18,15 +18,21 @@ tests:
   - it: a store without an archive or backups is told how to get them
     asserts:
       - matchRegexRaw: &unprotected
-          pattern: archive\.url.*backup\.enabled
+          pattern: archive\.url.*bucket
   - it: an archive is enough
     set:
       archive.url: s3://books
     asserts:
       - notMatchRegexRaw: *unprotected
-  - it: backups are enough
+  - it: backups to a volume are not enough, because it is lost with the namespace
     set:
       backup.enabled: true
+    asserts:
+      - matchRegexRaw: *unprotected
+  - it: backups to a bucket are enough
+    set:
+      backup.enabled: true
+      backup.s3.bucket: books
     asserts:
       - notMatchRegexRaw: *unprotected
   - it: a restore shows where its progress is

@@ -551,7 +551,9 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
         return "the store's sales cannot be read; any made after the backup will be discarded"
     total = state.sales.orders
     if not has_sales:
-        return f"the store's items and {total} sales do not match the backup and will be discarded"
+        return (
+            f"of the store's items and {total} sales, any that the backup lacks will be discarded"
+        )
     sales = total - backup.orders("catalog")
     lost = [f"the last {sales} of {total} sales"] if sales else []
     if state.sales.length > length + sales:

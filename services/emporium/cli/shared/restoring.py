@@ -2,6 +2,7 @@
 
 import contextlib
 from collections.abc import Iterator
+from typing import Final
 
 from emporium.admin import audit_files
 from emporium.admin.archive.local_store import added_by
@@ -15,6 +16,11 @@ from emporium.cli.shared.confirmation import can_ask, require_yes
 from emporium.cli.shared.console import Console
 from emporium.core.ops.terminal import plural
 from emporium.local.folder import StoreFolder
+
+LATER_ORDERS: Final = (
+    "Any later orders are lost, and new orders reuse their numbers. Before you admit buyers, see"
+    " docs/operating/restore.md#what-your-backend-must-reconcile."
+)
 
 
 def _confirm(folder: StoreFolder, backup: StoreBackup, console: Console, *, yes: bool) -> None:
@@ -54,6 +60,7 @@ def place(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {folder.root}."
     )
+    console.line(LATER_ORDERS)
 
 
 @contextlib.contextmanager

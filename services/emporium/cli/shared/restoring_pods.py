@@ -12,6 +12,7 @@ from emporium.admin.inspect.rules import broken_rules
 from emporium.cli.selection import release
 from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
+from emporium.cli.shared.restoring import LATER_ORDERS
 from emporium.core.ops.errors import JournalError
 from emporium.core.ops.terminal import plural
 from emporium.local.errors import LocalError
@@ -56,6 +57,7 @@ def replace_data(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {release.name_of(store)}. The store is selling."
     )
+    console.line(LATER_ORDERS)
     if archive:
         console.line(
             f"If {archive} has discarded orders in an old history, reconcile them and move that"
@@ -67,7 +69,7 @@ def replace_data(
 def _loss(current: StoreFolder, backup: StoreBackup) -> str:
     """Describe what the restore discards of the volumes. The store sells until it stops, so that is
     never known to be nothing."""
-    dropped = store_backup.dropped_by(current, backup) or "the volumes have no later sales"
+    dropped = store_backup.dropped_by(current, backup) or "the catalog has no later sales"
     text = f"{dropped[0].upper()}{dropped[1:]}."
     return f"{text} The restore stops the store, and discards any order placed until then."
 
