@@ -14,7 +14,7 @@ from tests.support.sampling import sampled
 DAY_MS, SLEEP_MS = 86_400_000, 600_000
 
 
-@pytest.mark.parametrize("seed", sampled(range(40)))
+@pytest.mark.parametrize("seed", sampled([*range(40), 346]))
 def test_every_guarantee_holds_while_the_clocks_step(seed, monkeypatch):
     """All wall clocks step three times. With even seeds they fall back, and the operator keeps
     asking for a reset. With odd seeds they step forward, back and forward again, and the leader

@@ -245,6 +245,18 @@ def test_a_replica_that_missed_a_clock_reset_ignores_the_clocks_in_its_old_heart
     assert catalog.open_holds == 1
 
 
+def test_a_clock_that_a_reset_leaves_ahead_does_not_raise_the_ceiling():
+    """Replica 2 has missed the step back, or its heartbeat predates it. Then another clock errs."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    catalog.wall_error_ms, catalog.own_errors_ms = -48 * HOUR_MS, {2: 0}
+    catalog.reset()
+    catalog.own_errors_ms[0] = -47 * HOUR_MS
+    catalog.run(2_000)
+    assert catalog.error_ms == pytest.approx(-48 * HOUR_MS, abs=500)
+    assert catalog.open_holds == 1
+
+
 @pytest.mark.parametrize(
     ("clocks", "hours"), [((9, 1, 1), 1), ((-9, 1, 1), 1), ((1, 2, 3), 0), ((-9, 1), 0)]
 )
