@@ -363,8 +363,9 @@ class Operations(Call):
     ) -> list[Order]:
         """Read all orders that have a number above `after` and match the filters. `item` is an id
         or a list of up to 25 ids, of which an order must contain one. `q` is a whole reference, or
-        a part of a customer in any letter case. The list shows one instant. The call needs a token.
-        Raises StoreError."""
+        a part of a customer in any letter case. The list shows one instant, unless the store is
+        below feature level 6 or has frontends of 0.7.0. The call needs a token. Raises
+        StoreError."""
         items = item if item is None or isinstance(item, str) else ",".join(item)
         filters = _given(customer=customer, item=items, state=state, reference=reference, q=q)
         found: list[Order] = []

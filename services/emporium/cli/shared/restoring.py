@@ -2,7 +2,6 @@
 
 import contextlib
 from collections.abc import Iterator
-from typing import Final
 
 from emporium.admin import audit_files
 from emporium.admin.archive.local_store import added_by
@@ -16,11 +15,6 @@ from emporium.cli.shared.confirmation import can_ask, require_yes
 from emporium.cli.shared.console import Console
 from emporium.core.ops.terminal import plural
 from emporium.local.folder import StoreFolder
-
-LATER_ORDERS: Final = (
-    "Any later orders are lost, and new orders reuse their numbers. Before you admit buyers, see"
-    " docs/operating/restore.md#what-your-backend-must-reconcile."
-)
 
 
 def _confirm(folder: StoreFolder, backup: StoreBackup, console: Console, *, yes: bool) -> None:
@@ -56,11 +50,17 @@ def place(
     audit_files.record(folder, "restored", backup=backup.made)
     for line in broken_rules(backup.catalog.head):
         console.line(f"Warning: {line}", "yellow")
+    show_restored(console, backup, f"{folder.root}.")
+
+
+def show_restored(console: Console, backup: StoreBackup, target: str) -> None:
+    """Print what a restore has brought back, and what it has not. `target` ends the sentence."""
+    sales = plural(backup.orders("catalog"), "sale")
+    console.line(f"Restored the backup of {backup.made} ({sales}) to {target}")
     console.line(
-        f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
-        f" {folder.root}."
+        "Any later orders are lost, and new orders reuse their numbers. Before you admit buyers,"
+        " see docs/operating/restore.md#what-your-backend-must-reconcile."
     )
-    console.line(LATER_ORDERS)
 
 
 @contextlib.contextmanager

@@ -12,9 +12,8 @@ from emporium.admin.inspect.rules import broken_rules
 from emporium.cli.selection import release
 from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
-from emporium.cli.shared.restoring import LATER_ORDERS
+from emporium.cli.shared.restoring import show_restored
 from emporium.core.ops.errors import JournalError
-from emporium.core.ops.terminal import plural
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 
@@ -53,11 +52,7 @@ def replace_data(
     for line in broken_rules(backup.catalog.head):
         warn(f"Warning: {line}")
     release_data.wait_until_selling(store)
-    console.line(
-        f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
-        f" {release.name_of(store)}. The store is selling."
-    )
-    console.line(LATER_ORDERS)
+    show_restored(console, backup, f"{release.name_of(store)}. The store is selling.")
     if archive:
         console.line(
             f"If {archive} has discarded orders in an old history, reconcile them and move that"

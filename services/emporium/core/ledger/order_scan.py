@@ -37,6 +37,7 @@ class OrderScan:
 
     def __init__(self, ledger: Ledger, query: SelectOrders) -> None:
         self._query, self._watermark = query, ledger.orders_at(query.position)
+        self._wants_all = query.wanted == OrderFilter()
         self._direction = -1 if query.newest_first else 1
         self._next = max(query.cursor, 0) + self._direction  # the next order to examine
         if query.newest_first and not 0 < query.cursor <= self._watermark:
@@ -105,7 +106,7 @@ class OrderScan:
         read = self._customer_rows if self._query.wanted.customer else self._rows
         texts, last_row = read(ledger, book.row_of(self._next))
         placements = [*filter(places_order, records_of(texts))]
-        if self._query.wanted == OrderFilter():  # a filter could reject most of these orders
+        if self._wants_all:  # a filter could reject most of these orders
             book.prefetch_states(placements)
         if self._query.newest_first:
             return placements, ledger.orders_at(last_row - 1)
@@ -114,7 +115,7 @@ class OrderScan:
     def _rows(self, ledger: Ledger, start: int) -> tuple[list[str], int]:
         """The rows to examine in one step, from row `start` on, and the last row number covered."""
         query, count = self._query, STEP_ROWS
-        if query.wanted == OrderFilter():
+        if self._wants_all:
             # Every order matches, so the next page would read any further rows again. An order
             # has up to three rows, and one more order must show that the list continues.
             count = min(count, 3 * (query.limit - len(self._orders)) + 1)
