@@ -24,8 +24,8 @@ BUGS = {
     ),
     "a refund ignores earlier refunds": (
         "purchases.py",
-        "purchase.kept - purchase.worth",
-        "purchase.paid - purchase.worth",
+        "self.kept - self.worth",
+        "self.paid - self.worth",
     ),
     "a refund takes the new holder's tickets": (
         "staff.py",
@@ -47,6 +47,13 @@ def test_the_money_kept_equals_the_tickets_held(seed, tmp_path):
     assert simulate(seed, tmp_path)["payments"]
 
 
+@pytest.mark.parametrize("bug", BUGS)
+def test_an_injected_bug_still_fits_the_example(bug):
+    """CI omits the next test, so it would not notice that the text has changed."""
+    name, right, _ = BUGS[bug]
+    assert (EXAMPLES / name).read_text("utf-8").count(right) == 1
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("bug", BUGS)
 def test_an_injected_bug_fails_a_seed(bug, tmp_path):
@@ -54,7 +61,6 @@ def test_an_injected_bug_fails_a_seed(bug, tmp_path):
     name, right, wrong = BUGS[bug]
     example = shutil.copytree(EXAMPLES, tmp_path / "example", ignore=shutil.ignore_patterns("__*"))
     text = (example / name).read_text("utf-8")
-    assert text.count(right) == 1
     (example / name).write_text(text.replace(right, wrong), "utf-8")
     with pytest.raises(AssertionError, match=r"seed \d+"):
         [simulate(seed, tmp_path, example) for seed in SEEDS]
