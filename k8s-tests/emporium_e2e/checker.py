@@ -26,6 +26,7 @@ from emporium.lab.report.document import (
 from emporium.lab.report.writer import markdown
 from emporium.lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
 from emporium.lab.scenarios.context import Options
+from emporium.lab.scenarios.post_run_checks import CHECKED, OTHERS_FIGURE, WITHOUT_READS
 from emporium_tools.errors import ToolError
 
 PASSED, FAILED, NOT_RUN = "passed", "failed", "not run"
@@ -38,7 +39,7 @@ NEEDED: Final[Mapping[str, str]] = {
     "nothing oversold": "oversold",
     "reads linearizable": "stale",
 }
-"""Checks that every scenario's report must have, each with the word for its failure."""
+"""Checks that the report of a scenario with orders must have, each with the word for its failure."""
 FAULT_POSSIBLE: Final = "the fault can be made"
 """The evidence that is missing when the cluster can't inject a scenario's fault."""
 GAPS: Final = ("longest_gap_s", "gap_longest_s")
@@ -212,7 +213,7 @@ def _reasons(
         if not check["passed"] and name not in NEEDED
     ]
     if not result["error"]:
-        found += [f"missing check: {name}" for name in NEEDED if name not in checks]
+        found += [f"missing check: {name}" for name in _missing(result["figures"], checks)]
     shown = [e["name"] for e in result["evidence"] if not e["passed"]]
     found += [f"missing evidence: {name}" for name in shown]
     if gap is not None and gap > bound:
@@ -220,6 +221,15 @@ def _reasons(
     if not found and result["verdict"] != job_report.PASSED:
         found.append(f"job verdict: {result['verdict']}")
     return found
+
+
+def _missing(figures: Mapping[str, Any], checks: Iterable[str]) -> list[str]:
+    """The `NEEDED` checks that a scenario lacks. The job omits a check that had no case, so a
+    scenario without orders of its own needs none."""
+    if figures.get(CHECKED) == figures.get(OTHERS_FIGURE, 0):
+        return []
+    names = {"reads linearizable" if name == WITHOUT_READS else name for name in checks}
+    return [name for name in NEEDED if name not in names]
 
 
 def _detail(checks: Mapping[str, Mapping[str, Any]], word: str) -> str:

@@ -84,6 +84,21 @@ def test_a_missing_check_fails(check: str) -> None:
     assert check in verdict.why
 
 
+@pytest.mark.parametrize(
+    ("orders", "of_others", "word"), [(0, 0, PASSED), (2, 2, PASSED), (3, 2, FAILED)]
+)
+def test_only_a_scenario_that_ordered_needs_the_checks(orders, of_others, word) -> None:
+    """The job omits a check that had no case, as after a search."""
+    figures = {"orders": orders, "orders_of_others": of_others}
+    assert judge(result(checks=[], figures=figures)).word == word
+
+
+def test_a_scenario_without_reads_checks_only_its_orders() -> None:
+    """The job then gives the check of the history another name."""
+    checks = [c | {"name": c["name"].replace("reads", "orders")} for c in result()["checks"]]
+    assert judge(result(checks=checks)).word == PASSED
+
+
 def test_any_other_failed_check_fails() -> None:
     """This includes a scenario's own checks."""
     own = {"name": "replicas equal", "passed": False, "detail": "2 differ\nand more"}

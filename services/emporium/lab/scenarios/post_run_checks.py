@@ -27,6 +27,7 @@ CHECKED = "orders"
 KINDS_FIGURE = "checked"
 """The key in `result.figures` for the number of orders of each kind."""
 OTHERS_FIGURE = "orders_of_others"
+WITHOUT_READS = "orders linearizable"
 REQUESTED = "no more orders than requests"
 
 
@@ -184,7 +185,7 @@ def _check_history(
         complete = audit.feed.check(store, history, reading.orders, catalog.restock, shared)
         finding = Finding(finding.name, complete.passed, complete.detail)
     if finding.passed and not any(each.kind == READ for each in history):
-        finding = replace(finding, name="orders linearizable")
+        finding = replace(finding, name=WITHOUT_READS)
     context.check_cases(finding, history)
 
 
