@@ -39,7 +39,7 @@ NEEDED: Final[Mapping[str, str]] = {
     "nothing oversold": "oversold",
     "reads linearizable": "stale",
 }
-"""Checks that the report of a scenario with orders must have, each with the word for its failure."""
+"""Checks that a scenario with orders must report, each with the word for its failure."""
 FAULT_POSSIBLE: Final = "the fault can be made"
 """The evidence that is missing when the cluster can't inject a scenario's fault."""
 GAPS: Final = ("longest_gap_s", "gap_longest_s")
