@@ -24,7 +24,7 @@ DESIGNS = {
     "bookstore": [1, 2, 3, 4, 11, 13, 24, 31, 50],
     "replicated-bookstore": [number for number in DEFAULT_SCENARIOS if number != 10],
     "stock-bazaar": [*ONE_CATALOG, 51, 52, 53, 56, 57],
-    "toy-store": [*ONE_CATALOG, 51, 52, 53, 54, 56, 57, 58],
+    "toy-store": [*ONE_CATALOG, 51, 52, 53, 54, 56, 57, 58, 61],
     "raft-toy-store": [*ONE_CATALOG, 51, 52, 53, 54, 55, 56, 57, 59, 60],
 }
 BUG = ROOT / "services/tests/support/lost_order/sitecustomize.py"
