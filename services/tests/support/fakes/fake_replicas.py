@@ -7,8 +7,18 @@ from typing import Any
 
 from werkzeug import Request, Response
 
-from emporium.core.contracts.messages.cache_requests import LookupCache, SearchCache, item_key
-from emporium.core.contracts.messages.catalog_requests import ChangeItem, QueryItem, QueryTopic
+from emporium.core.contracts.messages.cache_requests import (
+    LookupCache,
+    SearchCache,
+    item_key,
+    topic_key,
+)
+from emporium.core.contracts.messages.catalog_requests import (
+    ChangeItem,
+    ItemChanged,
+    QueryItem,
+    QueryTopic,
+)
 from emporium.core.contracts.messages.order_requests import OrderRecorded, PurchaseRefused
 from emporium.editions.bookstore.routes_common import book
 from emporium.lab.cluster import port as cluster
@@ -153,10 +163,11 @@ class ReplicatedStore(FakeStore):
                 self.log("catalog", f"query_by_item,{item}")
             case QueryTopic(topic=topic), _:
                 self.log("catalog", f"query_by_topic,{topic}")
-            case ChangeItem(item=item), _:
+            case ChangeItem(item=item), ItemChanged():
                 self.log("catalog", f"update,{item},10,na", everywhere=True)
                 self.cache.drop(item)
-                self.cache.entries.clear()
+                for topic in (self.items[item].topic, ""):
+                    self.cache.entries.pop(topic_key(topic), None)
             case _, PurchaseRefused(reason="out_of_stock"):
                 primary.log.append(f"query_by_item,{payload.item}")
             case _, OrderRecorded(sale=sale, repeated=False):
