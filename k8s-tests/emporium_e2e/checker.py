@@ -39,7 +39,7 @@ NEEDED: Final[Mapping[str, str]] = {
     "nothing oversold": "oversold",
     "reads linearizable": "stale",
 }
-"""Checks that a scenario with orders must report, each with the word for its failure."""
+"""Checks that every scenario must run, each with the word for its failure."""
 FAULT_POSSIBLE: Final = "the fault can be made"
 """The evidence that is missing when the cluster can't inject a scenario's fault."""
 GAPS: Final = ("longest_gap_s", "gap_longest_s")
@@ -213,7 +213,7 @@ def _reasons(
         if not check["passed"] and name not in NEEDED
     ]
     if not result["error"]:
-        found += [f"missing check: {name}" for name in _missing(result["figures"], checks)]
+        found += [f"missing check: {name}" for name in _missing(result)]
     shown = [e["name"] for e in result["evidence"] if not e["passed"]]
     found += [f"missing evidence: {name}" for name in shown]
     if gap is not None and gap > bound:
@@ -223,12 +223,13 @@ def _reasons(
     return found
 
 
-def _missing(figures: Mapping[str, Any], checks: Iterable[str]) -> list[str]:
-    """The `NEEDED` checks that a scenario lacks. The job omits a check that had no case, so a
-    scenario without orders of its own needs none."""
+def _missing(result: Mapping[str, Any]) -> list[str]:
+    """The `NEEDED` checks that a scenario lacks. Only a scenario without orders of its own may
+    report that one of them had no case."""
+    figures, reported = result["figures"], [check["name"] for check in result["checks"]]
     if figures.get(CHECKED) == figures.get(OTHERS_FIGURE, 0):
-        return []
-    names = {"reads linearizable" if name == WITHOUT_READS else name for name in checks}
+        reported += result["without_cases"]
+    names = {"reads linearizable" if name == WITHOUT_READS else name for name in reported}
     return [name for name in NEEDED if name not in names]
 
 

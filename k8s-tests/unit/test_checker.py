@@ -24,6 +24,7 @@ def result(name: str = "graceful-deletion", **changed: Any) -> dict[str, Any]:
         "checks": checks,
         "evidence": [{"name": "a new epoch", "passed": True, "detail": "1 → 2"}],
         "figures": {"longest_gap_s": 0.4},
+        "without_cases": [],
         "error": "",
         "seconds": 12.0,
         **changed,
@@ -90,7 +91,15 @@ def test_a_missing_check_fails(check: str) -> None:
 def test_only_a_scenario_that_ordered_needs_the_checks(orders, of_others, word) -> None:
     """The job omits a check that had no case, as after a search."""
     figures = {"orders": orders, "orders_of_others": of_others}
-    assert judge(result(checks=[], figures=figures)).word == word
+    assert judge(result(checks=[], without_cases=[*checker.NEEDED], figures=figures)).word == word
+
+
+def test_a_scenario_that_only_reads_needs_the_check_of_its_reads() -> None:
+    """Only the checks of orders had no case."""
+    *of_orders, of_reads = checker.NEEDED
+    verdict = judge(result(checks=[], without_cases=of_orders, figures={"orders": 0}))
+    assert verdict.word == FAILED
+    assert of_reads in verdict.why
 
 
 def test_a_scenario_without_reads_checks_only_its_orders() -> None:

@@ -29,6 +29,7 @@ class ScenarioResult:
     checks: list[Finding] = field(default_factory=list)
     evidence: list[Finding] = field(default_factory=list)
     skipped: dict[str, str] = field(default_factory=dict)  # checks not judged, with the reason
+    without_cases: list[str] = field(default_factory=list)  # checks that had nothing to judge
     figures: dict[str, float | int | str] = field(default_factory=dict)
     error: str = ""  # the error that aborted the scenario, if any
     seconds: float = 0.0

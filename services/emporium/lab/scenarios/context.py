@@ -118,9 +118,11 @@ class ScenarioContext(FaultRunner):
 
     def check_cases(self, finding: Finding, cases: object) -> None:
         """Add a check of some `cases`, such as the orders. If there were none, its success proves
-        nothing, and is omitted."""
+        nothing, and only its name is recorded."""
         if cases or not finding.passed:
             self.result.checks.append(finding)
+        else:
+            self.result.without_cases.append(finding.name)
 
     def evidence(self, name: str, shown: object, detail: str = "") -> None:
         """Add proof that the fault happened; without it the scenario is "not shown"."""
