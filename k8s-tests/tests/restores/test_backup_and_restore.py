@@ -101,6 +101,9 @@ def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> Non
                 empty.operate(*words)
             report(failed.value.output)
             assert expected in failed.value.output
+        with pytest.raises(ProgramError) as rejected:
+            empty.helm.raw("upgrade", "shop", str(CHART), "--reuse-values")
+        assert "restore.md#abandoning-a-restore" in rejected.value.output
         report(empty.operate("backup", str(before)))
         report(empty.operate("restore", str(before), "--yes"))
         assert empty.orders() == saved

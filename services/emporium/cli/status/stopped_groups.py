@@ -12,7 +12,7 @@ from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.contracts.roles import GROUPS
 
 _UNFINISHED: Final = (
-    "Do not scale the StatefulSets or upgrade the release. Unless that `emporium restore` or"
+    "Do not scale the StatefulSets or roll the release back. Unless that `emporium restore` or"
     " `pods place` still runs, repeat it, or see docs/operating/restore.md#abandoning-a-restore."
 )
 
@@ -21,7 +21,7 @@ def with_causes(health: StoreHealth, release: Pods) -> StoreHealth:
     """Add a stopped group or an unfinished restore to the problems. Either explains the other
     problems, so their remedies, which assume a fault, are dropped. Raises LocalError."""
     sets, problems = {role: release.statefulset(role) for role in GROUPS}, health.problems
-    # `helm upgrade` starts the groups of an unfinished restore, whose ledgers may then differ.
+    # `helm rollback` starts the groups of an unfinished restore, whose ledgers may then differ.
     has_mismatch = any(each.kind == "ledger_mismatch" for each in problems)
     if causes := tuple(_causes(release, sets, has_mismatch=has_mismatch)):
         problems = (*causes, *(replace(each, remedy="") for each in problems))

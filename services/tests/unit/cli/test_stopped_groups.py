@@ -21,7 +21,7 @@ class Health:
     [({}, "ledger_mismatch"), ({"emporium/replacing-data-since": "noon"}, "unfinished_restore")],
 )
 def test_a_half_restored_store_is_to_be_restored_again(annotations, advised):
-    """`helm upgrade` has started it. A new catalog group would keep the discarded orders."""
+    """`helm rollback` has started it. A new catalog group would keep the discarded orders."""
     statefulset = {"metadata": {"annotations": annotations}, "spec": {"replicas": 3}}
     mismatch = HealthProblem("ledger_mismatch", ("order-0",), None, "differs", remedy="force-new")
     found = with_causes(Health((mismatch,)), Mock(statefulset=lambda _: statefulset))
