@@ -14,8 +14,8 @@ does not adopt a jump.
 
 A clock reset records the offset between the wall clocks and log time in the state, as
 `clock_shift`. That offset is then subtracted from every wall clock. Log time itself does not move,
-so older stamps and deadlines keep their meaning. A running process then restarts its ceiling from
-the majority's time, because a clock that has missed a step back would now be far ahead.
+so older stamps and deadlines keep their meaning. The ceiling is in log time too, so a replica that
+has been up to date keeps it. A starting replica sets it again, because it has used an old shift.
 
 Invariants
 - Log time never decreases, and never stops at a leader.
@@ -49,7 +49,7 @@ class StampedTime:
         self._reached = 0  # the time that a majority's clocks have reached; 0: too few are known
         self._shifted = machine if isinstance(machine, _Shifted) else None
         self._shift = 0
-        self._had_ceiling = False  # before a clock reset
+        self._was_current = False  # whether it has been up to date since it has had a ceiling
         self._first_epoch = 0  # stamps in heartbeats of earlier epochs are ignored
 
     def begin(self) -> None:
@@ -88,15 +88,16 @@ class StampedTime:
         return reached if agreeing >= (len(clocks) if unanimous else majority) else 0, clocks
 
     def _adopt_shift(self) -> None:
-        """After a clock reset, trust a majority's wall clocks again.
+        """Use the shift of a clock reset.
 
         If this replica's estimate of log time is far ahead of all wall clocks, it is discarded. It
         came from a former leader's heartbeats, and was never written to the log.
         """
         if self._shifted is None or self._shifted.clock_shift == self._shift:
             return
-        self._had_ceiling |= bool(self._ceiling)
-        self._shift, self._ceiling = self._shifted.clock_shift, 0.0
+        self._shift = self._shifted.clock_shift
+        if not self._was_current:
+            self._ceiling = 0.0
         latest = max([self.replica.clock, *self._voters_clocks().values()])
         if self._value + self._shift > latest + _AGREEMENT_MS:
             self._value, self._first_epoch = 0.0, self.replica.epoch
@@ -128,7 +129,9 @@ class StampedTime:
                 latest = max(latest, self._ceiling + passed / DRIFT)
             self._ceiling = max(self._value, min(latest, self._ceiling + passed * DRIFT))
         elif self._reached:
-            self._ceiling = max(self._value, self._reached if self._had_ceiling else latest)
+            self._ceiling = max(self._value, latest)
+        if self._ceiling and not self._was_current:
+            self._was_current = replica.serving and replica.applied >= replica.known_commit
 
     def _voters_clocks(self) -> dict[int, int]:
         """The voters' wall clocks by id, as far as recent heartbeats show them.

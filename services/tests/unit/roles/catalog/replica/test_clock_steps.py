@@ -1,6 +1,7 @@
 """Holds and rejections keep their duration when every wall clock steps (PROTOCOL 3.3)."""
 
 from collections import deque
+from functools import partial
 from itertools import count
 
 import pytest
@@ -16,6 +17,7 @@ from emporium.core.replication.log.stamps import StampedTime
 from emporium.core.replication.messages import Envelope
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.state import State
+from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
@@ -34,12 +36,11 @@ class Catalog:
         self.missing_heartbeats = set()  # the replicas that receive only the other messages
         self._numbers, self.nodes = count(1), {}
         self.logged_resets = 0
-        data = data_set(ITEMS, level=level)
-        for replica in range(voters):
-            state = CatalogState()
-            settings = CoreSettings("catalog", replica, tuple(range(voters)), data=data)
-            core = Core(settings, state, fx.Durable(f"disk-{replica}"), 0.0, LeaseManager)
-            self.nodes[replica] = Node(core, CatalogService(state, **options))
+        self._data, self._options = data_set(ITEMS, level=level), options
+        self._journals = {n: MemoryJournal(partial(str, f"disk-{n}")) for n in range(voters)}
+        for replica, journal in self._journals.items():
+            journal.open()
+            self.start(replica)
         self.run(5_000)
         self._step(self.leader, fx.Request("r", RegisterOrders("orders", 1, 0, ""), 10_000))
 
@@ -70,6 +71,13 @@ class Catalog:
         self._step(self.leader, fx.Request("reset", ResetClock(dry_run=False), self.now + 1_000))
         self.run(TICK_MS)
 
+    def start(self, replica):
+        """Start a new process on the replica's journal."""
+        state, durable = CatalogState(), self._journals[replica].durable()
+        settings = CoreSettings("catalog", replica, tuple(self._journals), data=self._data)
+        core = Core(settings, state, durable, float(self.now), LeaseManager)
+        self.nodes[replica] = Node(core, CatalogService(state, **self._options))
+
     def restart(self):
         """Every replica forgets what it knew about the time."""
         for node in self.nodes.values():
@@ -93,8 +101,13 @@ class Catalog:
             if effects.heartbeat:
                 skipped = {own.id, *self.missing_heartbeats}
                 messages += [(to, effects.heartbeat) for to in self.nodes if to not in skipped]
+            journal = self._journals[own.id]
             if effects.persist:
+                journal.write(effects.persist)
+                journal.sync()
                 waiting.append((node, [fx.Persisted()]))
+            if effects.committed:
+                journal.mark_committed(effects.committed)
             for to, message in messages:
                 if to in self.nodes:
                     envelope = Envelope(own.group, own.id, own.incarnation, message)
@@ -255,6 +268,40 @@ def test_a_clock_that_a_reset_leaves_ahead_does_not_raise_the_ceiling():
     catalog.run(2_000)
     assert catalog.error_ms == pytest.approx(-48 * HOUR_MS, abs=500)
     assert catalog.open_holds == 1
+
+
+def test_a_replica_that_applies_a_missed_clock_reset_does_not_adopt_a_later_jump():
+    """It has kept running, so the jump cannot be an outage."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=1_800)
+    absent = catalog.nodes.pop(0)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(5_000)
+    catalog.reset()
+    catalog.wall_error_ms, catalog.nodes[0] = 2 * HOUR_MS, absent
+    catalog.run(15_000)
+    assert catalog.leader is absent
+    assert catalog.error_ms == pytest.approx(HOUR_MS, abs=1_000)
+    assert catalog.open_holds == 1
+
+
+@pytest.mark.parametrize("hours", [1, -1])
+def test_a_replica_that_starts_without_a_clock_reset_counts_the_outage(hours):
+    """The only other clock that it knows at first is a day behind."""
+    catalog = Catalog(3)
+    del catalog.nodes[0]
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(5_000)
+    catalog.reset()
+    catalog.order(("a", 1), hold_seconds=600)
+    catalog.nodes.clear()
+    catalog.now += 2 * HOUR_MS
+    catalog.own_errors_ms = {1: -24 * HOUR_MS}
+    for replica in range(3):
+        catalog.start(replica)
+        catalog.run(10_000)
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+    assert catalog.open_holds == 0
 
 
 @pytest.mark.parametrize(
