@@ -227,7 +227,7 @@ def _missing(result: Mapping[str, Any]) -> list[str]:
     """The `NEEDED` checks that a scenario lacks. Only a scenario without orders of its own may
     report that one of them had no case."""
     figures, reported = result["figures"], [check["name"] for check in result["checks"]]
-    if figures.get(CHECKED) == figures.get(OTHERS_FIGURE, 0):
+    if figures.get(CHECKED) == figures.get(OTHERS_FIGURE, 0) and not figures.get("acknowledged"):
         reported += result["without_cases"]
     names = {"reads linearizable" if name == WITHOUT_READS else name for name in reported}
     return [name for name in NEEDED if name not in names]

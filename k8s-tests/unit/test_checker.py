@@ -94,6 +94,12 @@ def test_only_a_scenario_that_ordered_needs_the_checks(orders, of_others, word) 
     assert judge(result(checks=[], without_cases=[*checker.NEEDED], figures=figures)).word == word
 
 
+def test_a_load_whose_purchases_were_not_recorded_fails() -> None:
+    """The job then takes its orders for those of other clients."""
+    figures = {"orders": 5, "orders_of_others": 5, "acknowledged": 5}
+    assert judge(result(checks=[], without_cases=[*checker.NEEDED], figures=figures)).word == FAILED
+
+
 def test_a_scenario_that_only_reads_needs_the_check_of_its_reads() -> None:
     """Only the checks of orders had no case."""
     *of_orders, of_reads = checker.NEEDED
