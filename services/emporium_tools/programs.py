@@ -78,6 +78,9 @@ def started(
                     stdout=stdout,
                     stderr=stderr,
                     process_group=0,
+                    # This rules out vfork, after which the child has no signal handlers, and would
+                    # die of a Ctrl-C that arrives before it has left this process group.
+                    user=os.geteuid(),
                 )
             except FileNotFoundError as error:
                 raise ToolError(f"{words[0]} is not installed") from error
