@@ -264,6 +264,8 @@ def check_even_load(context: ScenarioContext) -> None:
         count_reads()
         if _is_even(counts, replicas):
             return True
+        if view != {each.replica for each in replicas if each.healthy}:
+            return False  # the frontend has yet to notice a crash or a restart
         if other_clients.requests(context) > served + EVEN_READS:
             disturbed.append(dict(counts))
             return len(disturbed) == DISTURBED_ROUNDS
@@ -290,10 +292,10 @@ def _is_even(counts: dict[str, int], replicas: list[MemberStatus]) -> bool:
     return sum(alive) == EVEN_READS and max(alive) - min(alive) <= 1 and not any(dead)
 
 
-def _view(store: Store) -> list[tuple[object, ...]]:
-    """Return each catalog replica's ID, and whether the client's frontend considers it serving."""
+def _view(store: Store) -> set[int]:
+    """Return the IDs of the catalog replicas that the client's frontend considers serving."""
     rows = store.get("/v1/cluster").get("replicas", [])
-    return [(row["id"], row.get("serving")) for row in rows if row["role"] == "catalog"]
+    return {row["id"] for row in rows if row["role"] == "catalog" and row.get("serving")}
 
 
 def _identities(replicas: list[MemberStatus]) -> list[tuple[object, ...]]:

@@ -219,6 +219,7 @@ class ReplicatedStore(FakeStore):
         }
         rows = [
             {"role": p.role, "id": p.replica, "healthy": (p.name, frontend) not in self.cuts}
+            | {"serving": self.able(p.name)}
             for p in self.processes.values()
         ]
         return {"edition": self.edition, "leaders": leaders, "nominated": {}, "replicas": rows}

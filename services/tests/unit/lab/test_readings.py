@@ -142,6 +142,34 @@ def test_reads_are_counted_while_the_replicas_stay_the_same(
     assert len(reads) == 2 * purchase_scenarios.EVEN_READS
 
 
+@pytest.mark.parametrize("noticed", [True, False])
+def test_reads_are_repeated_until_the_frontend_notices_a_restarted_replica(
+    noticed, tmp_path, monkeypatch
+):
+    """The replica is healthy first. A frontend that never uses it fails the check."""
+    handle, status, reads = ReplicatedStore.handle, FakeCluster._replica, []
+
+    def notices_late(store, name, request):
+        if request.path == "/search":
+            reads.append(request.args["topic"])
+        if noticed and len(reads) > purchase_scenarios.EVEN_READS:
+            store.processes["catalog-0"].paused = False
+        return handle(store, name, request)
+
+    def running(cluster, process):
+        return status(cluster, dataclasses.replace(process, paused=False))
+
+    monkeypatch.setattr(ReplicatedStore, "handle", notices_late)
+    monkeypatch.setattr(FakeCluster, "_replica", running)
+    with FakeCluster.open() as cluster:
+        cluster.pause("catalog-0")
+        context = context_of(cluster, tmp_path)
+        context.options = dataclasses.replace(context.options, healthy_s=60 if noticed else 0.1)
+        purchase_scenarios.check_even_load(context)
+    (found,) = context.result.checks
+    assert found.passed == noticed, found.detail
+
+
 def test_reads_are_repeated_if_a_web_ui_unbalanced_them(tmp_path, monkeypatch):
     """The page's listings take turns in the same round robin."""
     handle = ReplicatedStore.handle
