@@ -70,7 +70,7 @@ def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
             )
             for design, own in {
                 "stock-bazaar": [56, 57],
-                "toy-store": [54, 56, 57, 58],
+                "toy-store": [54, 56, 57, 58, 61],
                 "raft-toy-store": [49, 54, 55, 56, 57, 59, 60],
             }.items()
         ),
