@@ -75,7 +75,7 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
         replica = ID.kind.parse(environ.get(ID.variable) or ID.default)
         environ[DATA_DIR.variable] = str(DEFAULT_ROOT / f"{role}-{replica}")
     mode = f"{PREFIX}{role.upper()}_MODE"
-    if mode in designed and mode not in os.environ | given:
+    if role in GROUPS and mode in designed and mode not in os.environ | given:
         # A group keeps its mode, which may be that of an earlier release's preset.
         environ[mode] = formed_mode(Path(environ[DATA_DIR.variable])) or designed[mode]
     names = {each.variable: option_of(each) for each in SETTINGS.values()}

@@ -199,9 +199,11 @@ class _Reader:
         for group in ("catalog", "order"):
             if len(self.values[group]) not in GROUP_SIZES:
                 raise self._refused(group, "1, 3 or 5 addresses")
-        if self.values["cache_mode"] != "server":
-            self.values["cache"] = ()
         role = self.values["role"]
+        if self.values["cache_mode"] != "server":
+            if role == "cache":
+                raise self._refused("cache_mode", "server, the only mode with a cache process")
+            self.values["cache"] = ()
         if role in CONNECTED_TO and self.values["replica"] >= len(self.values[role]):
             last = len(self.values[role]) - 1
             raise self._refused("replica", f"0 to {last}, an ID in {SETTINGS[role].variable}")

@@ -103,6 +103,16 @@ def test_like_gives_the_order_mode_of_the_design(design, mode, tmp_path, monkeyp
 
 
 @pytest.mark.usefixtures("free_ports")
+def test_like_starts_a_cache_only_for_a_design_that_has_one(monkeypatch, capsys):
+    """Otherwise the error names the cache mode."""
+    monkeypatch.setattr(os, "execve", lambda *given: sys.exit(given[2]["EMPORIUM_CACHE_MODE"]))
+    with pytest.raises(SystemExit, match="server"):
+        cli.main(["cache", "--like=replicated-bookstore"])
+    assert cli.main(["cache", "--like=toy-store"]) == 2
+    assert re.search("cache.mode", capsys.readouterr().err, re.IGNORECASE)
+
+
+@pytest.mark.usefixtures("free_ports")
 def test_a_formed_group_keeps_its_mode_under_like(tmp_path, monkeypatch):
     """The preset may have had another mode then. A start in a wrong mode changes nothing."""
     folder = StoreFolder(tmp_path)
