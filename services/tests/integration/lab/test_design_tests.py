@@ -7,6 +7,7 @@ import re
 import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -50,6 +51,16 @@ def shopper_of_another_item(cluster):
             client.lookup(item)
 
     return other_clients(cluster, ["other"], shop)
+
+
+def book_after_an_order(choose, context, number):
+    """Choose the book once the shopper has ordered. A run that has not noticed the shopper yet buys
+    the store's own book, and reports that it cannot judge a duplicate."""
+    with context.operator() as store:
+        context.cluster.wait_until(
+            lambda: len(store.orders()) > context.orders_before, 60, "the shopper has ordered"
+        )
+    return choose(context, number)
 
 
 @pytest.mark.slow
@@ -139,6 +150,8 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
     monkeypatch.setenv("DESIGN_BUG", bug)
     monkeypatch.setenv("STORE_STARTED", str(started))
     monkeypatch.setattr(Needs, "unmet", lambda *_: "")  # a bug may show in the store's status
+    if others is shopper_of_another_item:
+        monkeypatch.setattr(own_items, "book", partial(book_after_an_order, own_items.book))
     options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15, purchases=60)
     with store_of(design, tmp_path) as cluster, others(cluster):
         started.touch()
