@@ -32,6 +32,13 @@ def versioning(stand_in, bucket):
     return stand_in.ask("s3api", "get-bucket-versioning", "--bucket", bucket, "--query=Status")
 
 
+def upgrade_changes(checkout):
+    """The saved plan's changes, without the repositories' lifecycle policies. Earlier releases had
+    other rules, and replacing a policy deletes no image."""
+    changes = checkout.changes("plan").items()
+    return {address: each for address, each in changes if "aws_ecr_lifecycle_policy" not in address}
+
+
 def leave_security_group(stand_in, vpc):
     """Create the group that Kubernetes leaves after a rejected load balancer. Returns its ID."""
     tags = "ResourceType=security-group,Tags=[{Key=kubernetes.io/cluster/emporium,Value=owned}]"
@@ -125,7 +132,7 @@ def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release
     checkout.make("aws-plan")
     for version in ("1.36", ""):
         checkout.terraform("plan", "-out=plan", f"-var=kubernetes_version={version}")
-        changes = checkout.changes("plan")
+        changes = upgrade_changes(checkout)
         assert [address for address, each in changes.items() if "delete" in each["actions"]] == []
         assert "module.cluster.aws_eks_cluster.this" not in changes
         assert [address for address in changes if re.search("backup|archive", address)] == [
@@ -154,7 +161,7 @@ def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tm
     old.terraform("apply", "-auto-approve")
     checkout.write("terraform/terraform.tfstate", old.terraform("state", "pull"))
     checkout.terraform("plan", "-out=plan")
-    assert set(checkout.changes("plan")) == {"terraform_data.inputs"}
+    assert set(upgrade_changes(checkout)) == {"terraform_data.inputs"}
     checkout.terraform("apply", "plan")
     checkout.terraform("plan", "-detailed-exitcode")
     (bucket,) = buckets(stand_in)
@@ -186,7 +193,7 @@ def test_an_environment_of_0_3_0_changes_only_its_roles(checkout, stand_in, tmp_
     kinds = ("iam_role", "iam_role_policy", "eks_pod_identity_association")
     role = {f"module.backup[0].aws_{kind}.this[0]" for kind in kinds}
     restore = {f'aws_{kind}.archive["restore"]' for kind in kinds}
-    assert set(checkout.changes("plan")) - {"terraform_data.inputs"} == role | restore
+    assert set(upgrade_changes(checkout)) - {"terraform_data.inputs"} == role | restore
     checkout.terraform("plan", "-out=plan", "-var=backup_bucket=true")
     changes = checkout.changes("plan")
     assert [changes[address]["actions"] for address in role & set(changes)] == [["update"]]
