@@ -214,9 +214,9 @@ def test_a_changed_dockerfile_arrives(cluster):
 def test_a_changed_base_arrives_under_a_new_tag(cluster):
     """Docker's base image keeps its name. Only a new tag makes Helm replace the pods."""
     before, base = cluster.tags(), os.environ["BASE_IMAGE"]
-    recipe = cluster.checkout / "images/emporium_images/buildah.py"
+    recipe = cluster.checkout / "images/emporium_images/base.py"
     if "DOCKER_HOST" in cluster.variables:
-        recipe.write_text(recipe.read_text().replace("dpkg --purge", "touch /probe; dpkg --purge"))
+        recipe.write_text(recipe.read_text().replace("rm -rf", 'touch "$1"/probe; rm -rf'))
     else:
         engine.derive(base, base, "touch /probe")
     assert cluster.load()
