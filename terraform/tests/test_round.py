@@ -33,10 +33,13 @@ def versioning(stand_in, bucket):
 
 
 def upgrade_changes(checkout):
-    """The saved plan's changes, without the repositories' lifecycle policies. Earlier releases had
-    other rules, and replacing a policy deletes no image."""
-    changes = checkout.changes("plan").items()
-    return {address: each for address, each in changes if "aws_ecr_lifecycle_policy" not in address}
+    """The saved plan's changes, without replacements of the repositories' lifecycle policies.
+    Earlier releases had other rules, and replacing a policy deletes no image."""
+    return {
+        address: each
+        for address, each in checkout.changes("plan").items()
+        if not ("aws_ecr_lifecycle_policy" in address and each["actions"] == ["delete", "create"])
+    }
 
 
 def leave_security_group(stand_in, vpc):
