@@ -87,7 +87,7 @@ OVERSELL = "oversell"  # sells without stock
 LOSE = "lose"  # acknowledges the affected order, but does not store it
 CHANGE = "change"  # stores the affected order with another quantity
 GAP = "gap"  # skips the number after the affected order
-DOUBLE = "double"  # executes some retries again
+DOUBLE = "double"  # executes the first retry of a request again
 STALE = "stale"  # some reads return an earlier stock
 UNEQUAL = "unequal"  # each replica has another digest
 NOT_CONSERVED = "not conserved"  # the audited stock does not follow from the orders
@@ -117,6 +117,7 @@ class FakeStore:
         self._outcomes: dict[str, tuple[tuple, object]] = {}  # by idempotency key
         self._units: dict[str, Counter[str]] = defaultdict(Counter)
         self._missing_numbers = 0
+        self._attempts: Counter[str] = Counter()  # by idempotency key
 
     @property
     def stock(self) -> dict[str, int]:
@@ -219,7 +220,8 @@ class FakeStore:
     def buy(self, item: str, quantity: int, side: str, key: str) -> object:
         """Buy or sell, once for each idempotency key."""
         wanted = (item, quantity, side)
-        if key not in self._outcomes or (self.bug == DOUBLE and len(self._outcomes) % 7 == 0):
+        self._attempts[key] += 1
+        if key not in self._outcomes or (self.bug == DOUBLE and self._attempts[key] == 2):
             self._outcomes[key] = (wanted, self._trade(*wanted, key))
             return self._outcomes[key][1]
         first, outcome = self._outcomes[key]
