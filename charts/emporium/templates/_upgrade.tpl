@@ -50,7 +50,7 @@ a mix of old and restored data. */}}
 {{- range list "catalog" "order" -}}
 {{- $installed := include "emporium.installed" (dict "root" $ "role" .) | fromJson -}}
 {{- if and $installed.replacingSince (not $installed.replicas) -}}
-{{- fail (printf "the restore of %s is unfinished, and this upgrade would start a half-restored store. Nothing was changed. Unless that `emporium restore` or `pods place` still runs, repeat it, or see docs/operating/restore.md#abandoning-a-restore" $installed.replacingSince) -}}
+{{- fail (printf "the restore of %s is unfinished, and this upgrade would start a half-restored store. Nothing was changed. If the store has run since then, or that restore cannot finish, see docs/operating/restore.md#abandoning-a-restore. Otherwise repeat that `emporium restore` or `pods place`, unless it still runs." $installed.replacingSince) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

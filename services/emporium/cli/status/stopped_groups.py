@@ -12,8 +12,9 @@ from emporium.core.contracts.health.store_health import HealthProblem
 from emporium.core.contracts.roles import GROUPS
 
 _UNFINISHED: Final = (
-    "Do not scale the StatefulSets or roll the release back. Unless that `emporium restore` or"
-    " `pods place` still runs, repeat it, or see docs/operating/restore.md#abandoning-a-restore."
+    "Do not scale the StatefulSets or roll the release back. If the store has run since then, or"
+    " that restore cannot finish, see docs/operating/restore.md#abandoning-a-restore. Otherwise"
+    " repeat that `emporium restore` or `pods place`, unless it still runs."
 )
 
 
