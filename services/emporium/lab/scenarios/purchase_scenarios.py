@@ -222,9 +222,9 @@ def check_even_load(context: ScenarioContext) -> None:
     Each read searches for a unique topic, so it misses the cache. All reads go through one
     frontend, because each frontend has its own round robin. The reads are repeated if a replica
     joins or leaves meanwhile, according to either the replicas' status or that frontend's view.
-    Uneven reads are also repeated if an open web UI's listings took turns in the round robin, or
-    the reads of a shared store's other clients. If they disturb several rounds, only a live replica
-    without any read, or a dead replica with one, is a failure.
+    Uneven reads are also repeated while that view differs from the status, for up to `healthy_s`,
+    and if an open web UI's listings or other clients' reads took turns in the round robin. If these
+    disturb several rounds, only a live replica without any read, or a dead one with a read, fails.
     """
     replicas = context.replicas("catalog")
     if len(replicas) == 1:
