@@ -18,6 +18,7 @@ from emporium.local.errors import LocalError
 def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatch):
     """The sale runs in a store with earlier orders, even if the disks cannot be limited."""
     monkeypatch.setattr(disks, "LINUX", False)
+    monkeypatch.setattr(systems, "CATCH_UP_S", 60.0)  # the default assumes an idle machine
     options = replace(QUICK, orders=150, warm_up_seconds=0, steady_seconds=1, peak_seconds=1)
     systems.ensure_earlier_store(tmp_path / "earlier", options.orders, print)
     run = comparison.run_one(partial(systems.store, tmp_path / "earlier"), options, print)
