@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import re
 import shutil
 import subprocess
 from functools import partial
@@ -144,7 +145,11 @@ def test_up_serves_old_data(fixture, kind, tmp_path, run):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("7f5e88bf-references", "store"),
+        ("dc1c415c-histories", "store"),
+        pytest.param("dc1c415c-histories", "archive", marks=pytest.mark.slow),
+        pytest.param("dc1c415c-histories", "backup", marks=pytest.mark.long),
+        pytest.param("dc1c415c-histories", "placed", marks=pytest.mark.long),
+        pytest.param("7f5e88bf-references", "store", marks=pytest.mark.slow),
         pytest.param("7f5e88bf-references", "archive", marks=pytest.mark.slow),
         pytest.param("7f5e88bf-references", "backup", marks=pytest.mark.long),
         pytest.param("7f5e88bf-references", "placed", marks=pytest.mark.long),
@@ -207,6 +212,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
         "a25a3e3a-rooms",
         "583c7883-proofs",
         "7f5e88bf-references",
+        "dc1c415c-histories",
     ],
 )
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
@@ -244,7 +250,8 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize(
-    "fixture", sampled(["7f5e88bf-references", "583c7883-proofs", "a25a3e3a-rooms"])
+    "fixture",
+    sampled(["dc1c415c-histories", "7f5e88bf-references", "583c7883-proofs", "a25a3e3a-rooms"]),
 )
 @pytest.mark.parametrize("kind", sampled(["store", "placed"], 1))
 def test_a_released_shop_stays_private_and_imports_its_export(fixture, kind, tmp_path, run):
@@ -298,7 +305,38 @@ def test_a_released_store_that_lacks_orders_sells_only_once_resumed(kind, tmp_pa
         level_3.call(send, "POST /v1/orders", 201, order)
 
 
-@pytest.mark.parametrize("fixture", ["5ca4d97d-deducted", "a25a3e3a-rooms", "583c7883-proofs"])
+def test_each_history_of_a_released_archive_restores(tmp_path, run):
+    """The second began with `restore --until`, and both have the order before that time."""
+    unpack("dc1c415c-histories", tmp_path)
+    run(tmp_path / "undone", "verify")
+    with open_target(archive := str(tmp_path / "undone-archive")) as objects:
+        names = [each.name for each in History.all(objects)]
+    endings = set()
+    for name in names:
+        run(tmp_path / name, "restore", archive, "--history", name)
+        rows = "".join(
+            state_at_start(tmp_path / name / "replicas/catalog-0", "catalog").rows.texts()
+        )
+        endings.add(tuple(re.findall(r'"fixture-order-(\w+)"', rows)))
+    assert endings == {("kept", "mistake"), ("kept", "later")}
+
+
+@pytest.mark.acceptance
+def test_a_released_store_continues_the_second_history_of_its_archive(tmp_path):
+    """It reuses no order number of that history."""
+    calls = unpack("dc1c415c-histories", tmp_path)["calls"]
+    before = next(response for _, path, *_, response in calls[::-1] if path == "/v1/orders")
+    settings = json.loads((path := tmp_path / "undone/settings.json").read_text())
+    del settings["last_run"]  # it ran on another machine
+    path.write_text(json.dumps(settings))
+    with running(path.parent, "--archive", str(tmp_path / "undone-archive")) as send:
+        placed = level_3.call(send, "POST /v1/orders", 201, {"item": "flyer", "quantity": 1})
+        assert placed["number"] == before["watermark"] + 3
+
+
+@pytest.mark.parametrize(
+    "fixture", ["5ca4d97d-deducted", "a25a3e3a-rooms", "583c7883-proofs", "dc1c415c-histories"]
+)
 def test_the_markers_of_a_released_archive_reveal_a_lost_end(fixture, tmp_path):
     """The intact archive verifies."""
     unpack(fixture, tmp_path)

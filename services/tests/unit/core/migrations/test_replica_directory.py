@@ -65,6 +65,7 @@ def replicas(fixture, root):
         ("a25a3e3a-rooms", {13}),
         ("583c7883-proofs", {13}),
         ("7f5e88bf-references", {14}),
+        ("dc1c415c-histories", {14}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
