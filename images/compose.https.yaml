@@ -13,7 +13,7 @@ x-https: &https
 services:
   # Checks the files and copies them, because the frontends' user cannot read the host's key.
   certificate:
-    image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.8.0}
+    image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.9.0}
     pull_policy: never
     user: "0:0"
     volumes:

@@ -31,23 +31,23 @@ x-settings: &settings
 # To rebuild selected services, name the building service too: up --build order-0 order-1.
 x-catalog: &catalog
   <<: *replica
-  image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.8.0}
+  image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.9.0}
   pull_policy: never
 
 x-order: &order
   <<: *replica
-  image: ${REGISTRY:-localhost/emporium}/order:${VERSION:-0.8.0}
+  image: ${REGISTRY:-localhost/emporium}/order:${VERSION:-0.9.0}
   pull_policy: never
 
 x-frontend: &frontend
   <<: *replica
-  image: ${REGISTRY:-localhost/emporium}/frontend:${VERSION:-0.8.0}
+  image: ${REGISTRY:-localhost/emporium}/frontend:${VERSION:-0.9.0}
   pull_policy: never
 
 services:
   # Generates the internal secret and the tokens if they are missing, and makes the volume writable.
   secrets:
-    image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.8.0}
+    image: ${REGISTRY:-localhost/emporium}/catalog:${VERSION:-0.9.0}
     build: {context: .., dockerfile: images/Dockerfile, target: catalog}
     user: "0:0"
     volumes: [store:/store]
@@ -87,7 +87,7 @@ services:
 
   cache-0:
     <<: *replica
-    image: ${REGISTRY:-localhost/emporium}/cache:${VERSION:-0.8.0}
+    image: ${REGISTRY:-localhost/emporium}/cache:${VERSION:-0.9.0}
     build: {context: .., dockerfile: images/Dockerfile, target: cache}
     environment: {<<: *settings, EMPORIUM_ID: 0}
 

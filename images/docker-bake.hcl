@@ -6,7 +6,7 @@ variable "REGISTRY" {
 }
 
 variable "VERSION" {
-  default = "0.8.0"
+  default = "0.9.0"
 }
 
 # The commit hash and repository URL for the image labels. An empty value omits the label.

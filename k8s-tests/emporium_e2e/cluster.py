@@ -41,7 +41,7 @@ LOAD_IMAGES: Final = "make images-load"
 _MAKE_SETTINGS: Final = "MAKEFLAGS ARGS CONTEXT NAMESPACE RELEASE REGISTRY PLATFORMS".split()
 """Variables of `make e2e` or of the shell, which must not reach the installer."""
 NEXT_TAG: Final = "next-message-version"
-NEWEST_RELEASE: Final = "7f5e88bf"
+NEWEST_RELEASE: Final = "dc1c415c"
 NODES: Final = 3
 ZONE: Final = "topology.kubernetes.io/zone"
 CONTEXT, KIND, OWN = "context", "kind", "own"

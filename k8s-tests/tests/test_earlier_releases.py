@@ -150,7 +150,7 @@ def upgrade_with_open_holds(release: str, store: Shop, steps: Steps, *, roll_bac
         held = hold("after")
         if roll_back:
             with steps.step(f"roll back to {release}"):
-                store.helm.rollback_to_rendered_secret(1, wait_s=ROLL_S)
+                store.helm.raw("rollback", RELEASE, "1", "--wait", deadline_s=ROLL_S)
                 wait_for_tags(store, release)
             confirm(held)
             held = hold("last")

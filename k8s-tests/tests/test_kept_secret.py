@@ -7,7 +7,7 @@ import pytest
 from emporium.client.addresses import direct_request
 from emporium.core.ops.version import VERSION
 from emporium_e2e.client import ASK_S, wait_until
-from emporium_e2e.cluster import NEWEST_RELEASE, pinned_helm
+from emporium_e2e.cluster import pinned_helm
 from emporium_e2e.workload import CHART, FRONTEND_PORT, INSTALL_S, READY_S, STORE, Shop
 from emporium_tools.errors import ToolError
 from emporium_tools.releases import checkout
@@ -35,8 +35,8 @@ def status(shop: Shop, token: str) -> int:
 
 
 def test_the_upgrade_takes_the_secret_from_helm(empty: Shop, major: str) -> None:
-    """The previous chart rendered it. That revision can be restored, and then be upgraded again."""
-    released = checkout(NEWEST_RELEASE) / "charts" / "emporium"
+    """The chart of 0.7.0 rendered it. That revision can be restored, and be upgraded again."""
+    released = checkout("7f5e88bf") / "charts" / "emporium"
     helm = replace(empty.helm, program=pinned_helm(major))
     empty.helm = replace(helm, chart=released)
     empty.install(*SMALL, f"--set=image.tag={VERSION}")

@@ -32,7 +32,7 @@ def immutable_fields(documents):
 
 
 @pytest.fixture(
-    params="c35b047 b93e8d8 92a41824 5968580d 5ca4d97d a25a3e3a 583c7883 7f5e88bf".split()
+    params="c35b047 b93e8d8 92a41824 5968580d 5ca4d97d a25a3e3a 583c7883 7f5e88bf dc1c415c".split()
 )
 def released(request):
     """The chart of a release."""

@@ -20,7 +20,7 @@ HELM_VARIABLE: Final = "TEST_HELM"
 SUFFIX: Final = "-values.yaml"
 NAMESPACE: Final = "bookstore"
 NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
-PREVIOUS_RELEASE: Final = "7f5e88bf"
+PREVIOUS_RELEASE: Final = "dc1c415c"
 COMPONENT: Final = "app.kubernetes.io/component"
 
 Document = dict[str, Any]

@@ -2,5 +2,5 @@
 
 from typing import Final
 
-VERSION: Final = "0.8.0"
+VERSION: Final = "0.9.0"
 """Repeats the version in pyproject.toml, because container images lack that file."""

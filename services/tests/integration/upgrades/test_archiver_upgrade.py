@@ -76,9 +76,17 @@ def store(tmp_path):
     store.close()
 
 
-def test_finalizing_waits_for_the_archiver_of_the_previous_release(store):
-    """Its `up` cannot be renewed, so it blocks until it is stopped."""
+def test_restart_renews_the_up_of_the_previous_release(store):
+    """The archive of that release continues."""
     store.up(checkout(PREVIOUS_RELEASE) / "services")
+    run_apart("restart", "catalog", "order", "frontend", store.data)
+    store.expect_new_rows_archived()
+
+
+@pytest.mark.slow
+def test_finalizing_waits_for_the_archiver_of_0_7_0(store):
+    """Its `up` cannot be renewed, so it blocks until it is stopped."""
+    store.up(checkout("7f5e88bf") / "services")
     run_apart("restart", "catalog", "order", "frontend", store.data)
     store.expect_blocked()
     store.up(SERVICES)

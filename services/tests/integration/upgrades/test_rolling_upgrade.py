@@ -29,7 +29,7 @@ from tests.support.processes.up_process import run_apart
 pytestmark = pytest.mark.timeout(900)
 
 WAIT_S = 60.0
-PREVIOUS_RELEASE = "7f5e88bf"
+PREVIOUS_RELEASE = "dc1c415c"
 
 
 @pytest.fixture(

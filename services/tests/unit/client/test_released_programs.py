@@ -27,7 +27,7 @@ pickle.dump([(each(**fields), fields) for each, fields in names.items()], sys.st
 
 def test_the_pickles_of_the_previous_release_load():
     """Each value is the name of its field, so a field that has moved is noticed too."""
-    source = checkout("7f5e88bf") / "services"
+    source = checkout("dc1c415c") / "services"
     pickled = subprocess.check_output([sys.executable, "-c", PICKLER], cwd=source)
     records = pickle.loads(pickled)  # noqa: S301
     assert records

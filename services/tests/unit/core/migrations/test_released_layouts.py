@@ -16,6 +16,7 @@ NEWEST_LEVELS = {
     "a25a3e3a": 7,
     "583c7883": 7,
     "7f5e88bf": 8,
+    "dc1c415c": 8,
 }
 # Messages that are never stored, and that 0.7.0 sends only to older releases.
 RETIRED = {"ArchiveGauges", "AskDigest", "AskOrderDigest", "FaultsInForce"}
