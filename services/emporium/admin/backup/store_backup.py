@@ -2,7 +2,8 @@
 
     {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
      "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
-     "like": …, "dialect": …, "price_decimals": …, "settings": {…}, "had_archive": true}
+     "like": …, "dialect": …, "price_decimals": …, "settings": {…}, "had_archive": true,
+     "checksum": …}
     the lines of the order group's backup
     the lines of the catalog's backup
 
@@ -17,12 +18,11 @@ import contextlib
 import itertools
 import json
 import os
-import re
 import shutil
 import stat
-import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -42,16 +42,18 @@ from emporium.admin.inspect.survey import GroupSurvey, remedy, survey_group
 from emporium.contracts.edition import COURSE, SHOP
 from emporium.core.contracts.messages.missing_orders import PROCEDURE, source_text
 from emporium.core.contracts.roles import GROUPS
+from emporium.core.contracts.rules.attribute_kinds import time_text
 from emporium.core.contracts.rules.price_decimals import (
     DEFAULT_DECIMALS,
     decimals_in,
     decimals_record,
 )
+from emporium.core.ledger.records import order_count
 from emporium.core.ledger.sales import decode_row, keys_of_rows
 from emporium.core.migrations import backups
 from emporium.core.migrations.states import MALFORMED
 from emporium.core.ops.config.settings import SETTINGS
-from emporium.core.ops.errors import FatalError, JournalError
+from emporium.core.ops.errors import Corrupt, FatalError, JournalError
 from emporium.core.ops.files import JOURNAL, replace_lines, sync_file, sync_folder
 from emporium.core.ops.paths import exists
 from emporium.core.ops.terminal import plural
@@ -64,6 +66,7 @@ from emporium.core.storage.backup import (
     Backup,
     backup_lines,
     decode_backup,
+    digest_of_body,
     encode_backup,
     read_lines,
     read_rows,
@@ -95,6 +98,11 @@ HAD_ARCHIVE = "had_archive"
 """A key in a backup's header. Before 0.8.0 it is absent, and a shop is then assumed to have had an
 archive. A restore or `pods pull` writes it to settings.json, where it stays until `up` has been
 told whether to archive."""
+_KEYS_BEFORE_CHECKSUM = frozenset(
+    ("format", "version", "edition", "made", "replicas", "modes", "price_decimals", "settings")
+) | {HAD_ARCHIVE, *PRESET, *ROLES}
+"""A header from before 0.9.0 has no checksum, and only these keys. Any other key requires the
+checksum, so a corrupt name cannot turn the check off."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -107,7 +115,7 @@ class StoreBackup:
     """A backup of both groups of a store. `replicas` has the number of replicas of each group."""
 
     edition: str
-    made: str
+    made: str  # the time of the last change; empty in a backup that is being taken
     replicas: dict[str, int]
     order: Backup
     catalog: Backup
@@ -279,7 +287,7 @@ def _take_backup(
     }
     return StoreBackup(
         edition=str(store["edition"]),
-        made=time.strftime("%Y-%m-%d %H:%M:%S"),
+        made="",
         replicas=replicas,
         order=parts["order"],
         catalog=parts["catalog"],
@@ -310,15 +318,6 @@ def portable_settings(folder: StoreFolder) -> dict[str, str]:
 def _portable(settings: dict[str, str]) -> dict[str, str]:
     names = {each.name for each in SETTINGS.values() if each.scope == "store"}
     return {name: value for name, value in settings.items() if name in names}
-
-
-def _apart(order: Backup, catalog: Backup) -> LocalError:
-    """The error for orders that aren't in the catalog's ledger."""
-    return LocalError(
-        f"catalog and order histories have diverged: the order group's {order.ledger_length}"
-        f" ledger rows do not match the catalog's {catalog.ledger_length}",
-        "one group has lost entries; use an earlier backup",
-    )
 
 
 KINDS = (
@@ -362,7 +361,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         "format": FORMAT,
         "version": max(backup.order.version, backup.catalog.version),
         "edition": backup.edition,
-        "made": backup.made,
+        "made": datetime.now(UTC).isoformat(timespec="seconds"),  # 0.8.0 rejects a "Z"
         "replicas": backup.replicas,
         "modes": backup.modes,
         **backup.preset,
@@ -370,7 +369,7 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         "settings": backup.settings,
         HAD_ARCHIVE: backup.had_archive,
     }
-    yield json.dumps(header) + "\n"
+    yield json.dumps(header | {"checksum": digest_of_body(header)}) + "\n"
     for role in ROLES:
         yield from backup.lines(role, progress)
 
@@ -380,6 +379,9 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
     header = _read_header(path)
     progress(f"reading {path}")
     try:
+        is_old = header.keys() <= _KEYS_BEFORE_CHECKSUM
+        if not is_old and header.pop("checksum", None) != digest_of_body(header):
+            raise Corrupt("checksum mismatch in its first line")
         replicas = {role: header["replicas"][role] for role in GROUPS}
         if header["version"] in backups.VERSIONS:
             found = backups.read_parts(path)
@@ -390,7 +392,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
         preset = {name: str(header[name]) for name in PRESET if name in header}
         backup = StoreBackup(
             checked_edition(path, header["edition"], preset),
-            _date(header["made"]),
+            "",
             replicas,
             parts["order"],
             parts["catalog"],
@@ -409,14 +411,13 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
         for part, machine in ((backup.order, OrderState), (backup.catalog, CatalogState)):
             with unsupported.located(f"{part.role} snapshot at index {part.index}"):
                 machine.check_snapshot(part.head)
-        backup = replace(backup, order_counts=_check_rows(backup, progress))
+        return _with_checked_rows(backup, progress)
     except Unsupported as error:
         raise UnsupportedState(str(path), error) from None
     except JournalError as error:
         raise LocalError(f"{path}: the backup is corrupt: {error}") from None
-    except (*MALFORMED, RuntimeError):
+    except (*MALFORMED, RuntimeError, OverflowError):
         raise LocalError(f"{path}: the backup is corrupt: a section is malformed") from None
-    return backup
 
 
 def _read_parts(path: Path) -> dict[str, Backup]:
@@ -446,9 +447,9 @@ def _texts_of(path: Path, role: str) -> Iterator[str]:
         next(islice(lines, part.ledger_length, None), "")
 
 
-def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
-    """Check that the rows are intact, and that the orders are in the catalog's ledger. Returns each
-    group's number of orders. Raises JournalError, and LocalError."""
+def _with_checked_rows(backup: StoreBackup, progress: Progress) -> StoreBackup:
+    """Check that the rows are intact, and that the orders are in the catalog's ledger. Returns the
+    backup with its order counts and its time. Raises JournalError, Unsupported and LocalError."""
     order, newest, counts = backup.order, "[]", {}
     for role in ROLES:
         text = ""
@@ -457,21 +458,16 @@ def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
         ):
             if role == "catalog" and number == order.ledger_length:
                 newest = text
-        counts[role] = _orders_up_to(text) if text else 0
+        last = decode_row(text) if text else None
+        counts[role] = order_count(last) if last else 0
     if order.ledger_length and order.ledger_chain not in json.loads(newest):
-        raise _apart(order, backup.catalog)
-    return counts
-
-
-def _orders_up_to(row: str) -> int:
-    """The number of orders up to and including this ledger row.
-
-    An event row stores that number in its third field. In a `Sale` row, the third field is the
-    item's id. That older format has one order per row and never follows an event row, so its row
-    number is the number of orders.
-    """
-    number, _, orders, *_ = json.loads(row)
-    return orders if isinstance(orders, int) else int(number)
+        raise LocalError(
+            f"catalog and order histories have diverged: the order group's {order.ledger_length}"
+            f" ledger rows do not match the catalog's {backup.catalog.ledger_length}",
+            "one group has lost entries; use an earlier backup",
+        )
+    stamp = (last and last.stamp) or backup.catalog.stamp  # the catalog's rows come last
+    return replace(backup, order_counts=counts, made=time_text(stamp) if stamp else "unknown")
 
 
 def checked_edition(path: Path | str, name: object, preset: dict[str, str]) -> str:
@@ -489,14 +485,6 @@ def checked_modes(found: dict[str, str]) -> dict[str, str]:
     for mode in chosen.values():
         policy_of(mode)
     return chosen
-
-
-def _date(text: object) -> str:
-    """Return a backup's `made` field, after checking that it looks like a date. Raises
-    ValueError."""
-    if not isinstance(text, str) or not re.fullmatch(r"[0-9T :.+-]{10,40}", text):
-        raise ValueError("invalid date")
-    return text
 
 
 def _read_header(path: Path) -> dict[str, Any]:

@@ -30,8 +30,8 @@ def verify_backup(path: Path, progress: Progress) -> list[Finding]:
         names = {role: [f"{role}-0"] for role in GROUPS}
         logs = read_groups(folder, names, progress, every_row=False)
         findings = check_files(folder, logs, progress, compare=True)
-    # No checksum covers these values, so show them for the operator to check.
+    # Before 0.9.0, no checksum covers these values, so show them for the operator to check.
     private = is_private({"PRIVATE": backup.edition == SHOP} | backup.settings)
     access = "private" if private else "not private"
-    detail = f"{backup.edition} of {backup.made}, {backup.price_decimals} price decimals, {access}"
-    return [Finding(RESTORABLE, passed=True, detail=detail), *findings]
+    detail = f"{backup.edition}, {access}, {backup.price_decimals} price decimals, last change at"
+    return [Finding(RESTORABLE, passed=True, detail=f"{detail} {backup.made}"), *findings]

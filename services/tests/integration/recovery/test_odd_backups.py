@@ -87,6 +87,7 @@ def test_a_wrong_file_has_a_plain_error(run, tmp_path: Path, store: StoreFolder)
     run("backup", good, "--data", store.root)
     first, *lines = good.read_text().splitlines(keepends=True)
     head, middle = json.loads(first), len(lines) // 2
+    del head["checksum"]  # as in an older backup, so that each value is validated
     order, catalog = "".join(lines[:middle]), "".join(lines[middle:])
     texts = {
         "text": "hello",
@@ -107,8 +108,6 @@ def test_a_wrong_file_has_a_plain_error(run, tmp_path: Path, store: StoreFolder)
         "no-edition": {"edition": 5},
         "true": {"replicas": {"catalog": True, "order": 3}},
         "infinite": {"replicas": {"catalog": 1e400, "order": 3}},
-        "when": {"made": "\x1b[31m\n"},
-        "no-when": {"made": {"a": 1}},
     }
     texts |= {
         name: f"{json.dumps(head | change)}\n{order}{catalog}" for name, change in changes.items()
