@@ -43,7 +43,6 @@ from emporium.local.folder import StoreFolder
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
 
-SHOWS_DAMAGE = "run `emporium verify --all` to check every journal in full"
 _PAGE_ROWS = 4_096
 
 
@@ -51,7 +50,7 @@ class DamagedState(LocalError):
     """The state in the journal of replica `name` is unreadable. Other journals may be intact."""
 
     def __init__(self, name: str, error: Exception) -> None:
-        super().__init__(f"{name}: {error}", SHOWS_DAMAGE)
+        super().__init__(f"{name}: {error}", "run `emporium verify` to check each journal")
         self.name = name
 
 

@@ -44,7 +44,7 @@ def check_store(
         Finding(f"{name} skipped", passed=True, detail=how_far)
         for name, how_far in fetching.items()
     ]
-    walked = "entry and sale" if every_row else "entry"
+    walked = "entry and row" if every_row else "entry"
     if launcher and all(launcher.state(each.name) == "up" for each in replicas):
         report(f"Checking every {walked} in each journal, and the state of the running replicas.")
         findings += check_files(folder, logs, progress, compare=False)
@@ -72,7 +72,7 @@ def check_standalone(
     """Check replicas that were started by hand, using only their files."""
     names = {role: folder.names(role) for role in GROUPS}
     logs = read_groups(folder, names, progress, every_row=every_row)
-    walked = "entry and sale" if every_row else "entry"
+    walked = "entry and row" if every_row else "entry"
     if folder.single:
         report(f"Checking every {walked} in one journal. Replicas are not compared.")
         return check_files(folder, logs, progress, compare=False)

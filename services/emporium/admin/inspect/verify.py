@@ -1,8 +1,7 @@
 """Implements `emporium verify`: checks that the journals are intact and the replicas agree.
 
-Journals are checked entry by entry, whether the store runs or not; all ledger rows are checked only
-on request. If the whole group is running, the replicas are compared by the states that their
-processes report. Otherwise they are compared by replaying their journals.
+Journals are checked whether the store runs or not. If the whole group is running, the replicas are
+compared by the states that their processes report, and otherwise by replaying their journals.
 """
 
 import contextlib
@@ -23,12 +22,14 @@ from emporium.admin.inspect.digests import (
 from emporium.admin.inspect.findings import Finding
 from emporium.admin.inspect.placed import check_placed, is_placed
 from emporium.admin.inspect.replay import (
+    DamagedState,
     FailedEntry,
     ReplayedState,
     ReplicaLog,
     UnsupportedState,
     choose_log,
     read_log,
+    reading,
     replay,
 )
 from emporium.admin.inspect.rules import rules_finding
@@ -48,7 +49,11 @@ EQUAL_S = 10.0
 POLL_S = 0.02
 SHOWN = 5  # failures that a finding lists
 EQUAL, CONSERVATION = "replicas equal", "stock = initial + restocked + sold back - bought"
-_REFUTED: dict[type, str] = {UnsupportedState: "is supported", FailedEntry: "can be applied"}
+_REFUTED: dict[type, str] = {
+    DamagedState: "is intact",
+    UnsupportedState: "is supported",
+    FailedEntry: "can be applied",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,29 +73,18 @@ def members_of(folder: StoreFolder, store: dict[str, Any]) -> StoreMembers:
         return StoreMembers(names, None)
 
 
-def read_logs(
-    folder: StoreFolder, names: list[str], progress: Progress, *, every_row: bool
-) -> list[ReplicaLog]:
-    """Read and check a group's journals; with `every_row`, also all ledger rows.
-    Raises LocalError."""
+def read_groups(
+    folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
+) -> dict[str, list[ReplicaLog]]:
+    """Read and check the journals of both groups; with `every_row`, also all ledger rows. The order
+    journals come first, so that the catalog has all their orders even while the store sells."""
 
     def read(name: str) -> ReplicaLog:
         progress(f"checking {name}")
         shown: Progress = lambda text: progress(f"checking {name}: {text}")  # noqa: E731
         return read_log(name, folder.replica(name), shown if every_row else None)
 
-    return [read(name) for name in names]
-
-
-def read_groups(
-    folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
-) -> dict[str, list[ReplicaLog]]:
-    """Read and check the journals of both groups. The order journals are read first, so that the
-    catalog's ledger includes all their orders even while the store sells."""
-    logs = {
-        role: read_logs(folder, names[role], progress, every_row=every_row)
-        for role in ("order", "catalog")
-    }
+    logs = {role: [read(name) for name in names[role]] for role in ("order", "catalog")}
     progress("")
     return logs
 
@@ -121,7 +115,9 @@ def _check_journal(log: ReplicaLog, *, with_items: bool) -> tuple[Finding, Findi
         return Finding(f"{name} is supported", passed=False, detail=detail), None
     try:
         machine = replay(log.name.partition("-")[0], log).machine
-        items = rules_finding(machine) if with_items and isinstance(machine, CatalogState) else None
+        if with_items and isinstance(machine, CatalogState):
+            with reading(log.name):
+                items = rules_finding(machine)
     except LocalError as error:  # errors that are not in `_REFUTED` appear in other findings
         if claim := _REFUTED.get(type(error)):
             detail = str(error).removeprefix(f"{log.name}: ")

@@ -48,7 +48,7 @@ def measure(session: Session, names: Collection[str], progress: Progress) -> Out
     store = session.store
     steps = {
         "start": store.start,
-        "verify": partial(store.run, "verify"),
+        "verify": partial(store.run, "verify", "--quick"),
         "backup": lambda: store.run("backup", f"backup-{time.monotonic_ns()}.json"),
     }
 

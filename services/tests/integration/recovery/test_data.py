@@ -174,7 +174,6 @@ def test_a_damaged_row_costs_no_backup_while_a_majority_is_whole(
     for number in (0, 1):
         bring_to_disk(folder, f"catalog-{number}")
     damage_row(folder, "catalog-0", 2)
-    run("verify", "--data", folder.root)
     file = tmp_path / "backup"
     output = run("backup", "--data", folder.root, file)
     assert re.search(r"catalog-0.*row 2", output)

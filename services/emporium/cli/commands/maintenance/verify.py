@@ -32,9 +32,10 @@ def register(commands: Commands) -> None:
         " store)",
     )
     parser.add_argument(
-        "--all",
-        action="store_true",
-        help="also check every stored sale and order, or every object of an archive",
+        "--quick", action="store_true", help="skip a store's earlier orders and other ledger rows"
+    )
+    parser.add_argument(
+        "--all", action="store_true", help="also check an archive's objects that no restore reads"
     )
     parser.add_argument(
         "--archive",
@@ -63,6 +64,8 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
     file, target = arguments.file, arguments.archive
     if file is not None and (arguments.data or target is not None):
         raise CommandLineError("FILE cannot be combined with --data or --archive")
+    if arguments.quick and (arguments.all or (file, target) != (None, None)):
+        raise CommandLineError("--quick cannot be combined with FILE, --archive or --all")
     if target is not None:
         if arguments.data:
             raise CommandLineError("--archive and --data cannot be combined")
@@ -71,11 +74,11 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
         raise CommandLineError("--until and --history need --archive")
     if file is not None:
         return f"The backup in {file}.", _check_backup(file, console)
-    folder = data_of(arguments)
+    folder, every_row = data_of(arguments), not arguments.quick
     if isinstance(folder, StandaloneFolder):
-        findings = check_standalone(folder, console.line, console.progress, every_row=arguments.all)
+        findings = check_standalone(folder, console.line, console.progress, every_row=every_row)
     else:
-        findings = check_store(folder, console.line, console.progress, every_row=arguments.all)
+        findings = check_store(folder, console.line, console.progress, every_row=every_row)
         if target := archive.archive_of(folder):
             command = f"emporium verify --archive {shlex.quote(target)}"
             console.line(f"The archive is not checked; run `{command}`.")
