@@ -3,7 +3,6 @@
     store.json        the store's edition and numbers of replicas; stays after `down`
     formed            marks that the catalog has run, so it must not return to the initial stock
     restoring         `restore` or `group force-new` has not finished replacing the journals
-    archive-target    the S3 URL or directory that the archiver has written to
     archive-result    the archive's state when the store stopped, which `down` prints
     settings.json     the options that `up` remembers
     run.json          the run file: settings and processes of the store while it runs
@@ -82,7 +81,7 @@ FILES = (
     "items",
     "settings.json",
 )
-MARKERS = ("formed", "restoring", "archive-target", "archive-result")
+MARKERS = ("formed", "restoring", "archive-result")
 FOREIGN_SHOWN = 3
 LONGEST_NAME = "catalog-0"  # the longest replica name, for the path length check
 
@@ -139,11 +138,6 @@ class StoreFolder:
     def restoring_file(self) -> Path:
         """A marker file that exists while a `restore` or `group force-new` is unfinished."""
         return self.root / "restoring"
-
-    @property
-    def archive_state_file(self) -> Path:
-        """The file that names the S3 URL or directory that the archiver has written to."""
-        return self.root / "archive-target"
 
     @property
     def archive_result_file(self) -> Path:

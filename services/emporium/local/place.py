@@ -6,11 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from emporium.local.event_file import EventReader
 from emporium.local.folder import StoreFolder
 
 _MACHINE_ID: Final = Path("/etc/machine-id")
-_APPEND_MS: Final = 2_000  # the maximum delay between an event's timestamp and its write
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +21,13 @@ class Place:
     device: str
     inode: str
 
+    @property
+    def id(self) -> str:
+        """Names the place in an archive's claims. A reboot may change the device number."""
+        return hashlib.sha256(os.fsencode(f"{self.machine} {self.inode} {self.path}")).hexdigest()[
+            :16
+        ]
+
 
 def place_of(folder: StoreFolder) -> Place:
     """Return the machine, path, device and inode of `folder`, which must exist."""
@@ -34,7 +39,7 @@ def place_of(folder: StoreFolder) -> Place:
     return Place(machine, os.path.realpath(folder.root), str(found.st_dev), str(found.st_ino))
 
 
-def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
+def may_be_copy(folder: StoreFolder, before: Place) -> bool:
     """Whether `folder` may be a copy of the directory in which the store last ran.
 
     `before` is the location recorded at that run. A different machine or inode indicates a copy.
@@ -42,8 +47,6 @@ def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
     mounted file system snapshot keeps the inode, but changes both path and device. A directory that
     was moved to another file system looks like a copy, and is reported as one.
     """
-    if before is None:
-        return _events_were_rewritten(folder)
     now = place_of(folder)
     if (now.machine, now.inode) != (before.machine, before.inode):
         return True
@@ -54,16 +57,3 @@ def is_occupied(place: Place) -> bool:
     """Whether the data directory that `place` describes is still at its recorded path."""
     folder = StoreFolder(Path(place.path))
     return os.path.lexists(folder.store_file) and not may_be_copy(folder, place)
-
-
-def _events_were_rewritten(folder: StoreFolder) -> bool:
-    """Detect a copy of a store from before 0.5.0, which recorded no location.
-
-    In the original directory, the event file's ctime is the time of its last event. Copying always
-    sets a new ctime, so a later ctime indicates a copy.
-    """
-    reader = EventReader(folder.events_file)
-    reader.look()
-    if not reader.events:
-        return False
-    return 1000 * folder.events_file.stat().st_ctime > reader.events[-1].at + _APPEND_MS

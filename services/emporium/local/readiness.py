@@ -149,18 +149,19 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
     )
 
 
-def lacks_orders(launcher: Launcher) -> bool:
-    """Whether the catalog has stopped selling because orders are missing from its ledger."""
-    return any(
-        (status_of(each) or {}).get("missing_orders") for each in launcher.plan.of("catalog")
-    )
+def missing_orders(launcher: Launcher) -> str:
+    """The source of the proof that has stopped the catalog's sales, or an empty string. Followers
+    may be out of date, so they count only if there is no leader."""
+    statuses = [status_of(each) or {} for each in launcher.plan.of("catalog")]
+    leaders = [each for each in statuses if each.get("leading")]
+    return max(str(each.get("missing_orders", "")) for each in leaders or statuses)
 
 
 def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:
     """Raise LocalError if a replica in `names` has halted with committed entries that its group
     lacks. Does not raise if the catalog has already stopped selling, because the store can then
     start read-only."""
-    if names and not lacks_orders(launcher):
+    if names and not missing_orders(launcher):
         for name in names:
             _check_halted(launcher, name, CONFLICTING_HISTORY)
 

@@ -8,6 +8,7 @@ from emporium.core.contracts.health.kinds import SEVERITY
 from tests.browser import browsing
 from tests.browser.browsing import BUY, PHONE, SCREEN, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
+from tests.support.archives import new_archive
 
 LINK = {
     "kind": "link_down",
@@ -129,5 +130,6 @@ def test_a_late_archive_shows_until_it_has_caught_up(browser, tmp_path):
             says(sale, "main", "Not a directory")
             browsing.picture(sale, "late-archive-sale")
         target.unlink()
+        new_archive(target)
         page.wait_for_selector("#archive:not(.bad)")
         page.locator("#health").wait_for(state="hidden")

@@ -1,6 +1,5 @@
 """Texts that are part of the protocol, because released processes both send and match them."""
 
-from emporium.core.contracts.messages.archive import ROLLED_BACK
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY, REQUEST_FAILED
 from emporium.core.contracts.messages.level_preparation import UNFINISHED
 from emporium.core.contracts.messages.missing_orders import ORDERS_MISSING
@@ -14,7 +13,6 @@ from emporium.core.storage.failing_journal import SIMULATED
 
 def test_texts_in_responses_are_as_released():
     """Rewording one would break a store during a rolling upgrade."""
-    assert ROLLED_BACK == "the store may be missing orders"
     assert COPYING_LEDGER == "the order group is still copying the ledger"
     assert ORDERS_MISSING.reason == (
         "the store accepts no writes, because committed orders or changes are missing"

@@ -8,7 +8,9 @@ command:
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   {{- include "emporium.containerSecurity" . | nindent 2 }}
-{{ include "emporium.s3Environment" (dict "root" .root "s3" .root.Values.archive "env" .env) }}
+{{- /* The place tells this release from another that has a copy of its volumes. */}}
+{{- $place := dict "name" "ARCHIVE_PLACE" "value" (printf "%s/%s" .root.Release.Namespace .root.Release.Name) }}
+{{ include "emporium.s3Environment" (dict "root" .root "s3" .root.Values.archive "env" (append .env $place)) }}
 resources:
   {{- include "emporium.resources" . | nindent 2 }}
 {{- end }}

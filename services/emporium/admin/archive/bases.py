@@ -28,6 +28,7 @@ from emporium.admin.archive.layout import (
     number_of,
 )
 from emporium.admin.archive.source import OBJECT_CHARACTERS, Source, next_object, read_after
+from emporium.admin.archive.survey import expect_mounted
 from emporium.core.ledger.sales import decode_row
 
 
@@ -151,7 +152,7 @@ class Maintenance:
         header, rows = next_object(self._source, self.history, start, last)
         # Check that the store was not replaced in the meantime.
         read_after(self._source, self.history, tip.last, tip.chain)
-        self.history.expect_mounted()
+        expect_mounted(run.objects)
         (run.overwrite if exists else run.append)(header, rows)
 
     def _prune(self, rows: int, bases: Iterable[int]) -> None:

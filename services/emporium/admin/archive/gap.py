@@ -1,6 +1,7 @@
 """Describes the changes that an archive has and a store lacks: how many, when, and to which items.
 From that, an operator can tell real orders from those of a rehearsal."""
 
+import contextlib
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -9,7 +10,8 @@ from itertools import chain, islice
 from typing import Final
 
 from emporium.admin.archive.layout import Header, History, read_header
-from emporium.admin.inspect.replay import UnsupportedState
+from emporium.admin.archive.ownership import Archive, Holds, Verdict
+from emporium.admin.backup.object_store import Objects
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord
 from emporium.core.contracts.messages.events import ItemBatch, OrderChange
 from emporium.core.contracts.rules.attribute_kinds import time_text
@@ -20,13 +22,11 @@ from emporium.core.ops.terminal import plural
 from emporium.core.replication.snapshots.rows import PAGE_ROWS
 from emporium.core.replication.wire import Unsupported
 from emporium.core.storage.row_table import RowsOfFile
+from emporium.local.errors import LocalError
 
 MAX_NAMED: Final = 20
 MAX_READ: Final = 5_000
 """The most rows that are downloaded to name the items, because an archiver's uploads wait."""
-
-Holds = Callable[[int, str], bool]
-"""Whether the store's ledger has the row with this number and hash."""
 
 
 @dataclass(frozen=True)
@@ -57,9 +57,33 @@ def gap_in_table(rows: RowsOfFile, holds: Holds) -> Gap | None:
     return Gap(extent, _items(chain.from_iterable(map(decode_rows, pages))))
 
 
-def gap_in_history(history: History, tip: Header, holds: Holds) -> Gap | None:
+def gaps_of(
+    objects: Objects, archive: Archive, verdict: Verdict, holds: Holds
+) -> dict[str, Gap | None]:
+    """What the store lacks of each history in a verdict; None if those rows are unreadable."""
+    gaps: dict[str, Gap | None] = dict.fromkeys(row.history for row in verdict.missing)
+    for name in gaps.keys() & archive.tips.keys():
+        with contextlib.suppress(LocalError, Unsupported):
+            gaps[name] = _gap_in_history(History(objects, name), archive.tips[name], holds)
+    return gaps
+
+
+def gap_lines(objects: Objects, archive: Archive, verdict: Verdict, holds: Holds) -> list[str]:
+    """Like `gaps_of`, with a line of text for each history."""
+    gaps = gaps_of(objects, archive, verdict, holds).items()
+    return [f"History {name}: {gap or 'changes that cannot be read'}." for name, gap in gaps]
+
+
+def holds_in(rows: RowsOfFile) -> Holds:
+    """Whether a table has a row. The result raises JournalError."""
+    return lambda row, chain: (
+        0 < row <= rows.last and decode_row(rows.text(row) or "").chain == chain
+    )
+
+
+def _gap_in_history(history: History, tip: Header, holds: Holds) -> Gap | None:
     """The archived rows up to `tip` that the store lacks; None if no ledger object has such a row.
-    Raises LocalError."""
+    Raises LocalError and Unsupported."""
     run = history.ledger
 
     def is_shared(first: int) -> bool:
@@ -69,10 +93,7 @@ def gap_in_history(history: History, tip: Header, holds: Holds) -> Gap | None:
     firsts = [each for each in run.firsts() if each <= tip.last]
     del firsts[: _count_leading(firsts, is_shared)]
     pages = (decode_rows(run.rows(first, data)) for first, data in run.download(firsts))
-    try:
-        records = list(islice(_from_first_absent(pages, holds), MAX_READ))
-    except Unsupported as error:
-        raise UnsupportedState(history.objects.url, error) from None
+    records = list(islice(_from_first_absent(pages, holds), MAX_READ))
     if not records:
         return None
     extent, items = _extent(records[0], tip.last, tip.orders, tip.stamp), _items(records)

@@ -1,10 +1,11 @@
 """The layout of an archive (docs/internals/formats.md).
 
+    claims/NUMBER.json.gz                   which store owns the archive (see `claims`)
     HISTORY/ledger/FIRST_ROW.jsonl.gz       the rows committed in about one second
     HISTORY/base/ROWS/FIRST_ROW.jsonl.gz    a base backup: the first ROWS rows, in large objects
     HISTORY/markers/HOUR/ROWS-TIME.jsonl.gz a marker, which records where the ledger ends
 
-The first two directories are runs, that is, sequences of objects with consecutive rows. An object
+The ledger and the base backups are runs: sequences of objects with consecutive rows. An object
 is named after its first row and is created only if that name is free, so concurrent writers agree
 on one sequence without an election. A run's `latest.jsonl.gz` holds a copy of a recent header. It
 may lag, but never names rows that were not stored.
@@ -27,7 +28,6 @@ from emporium.admin.backup.object_store import CONNECTIONS, Objects, StorageErro
 from emporium.admin.inspect.replay import UnsupportedState
 from emporium.core.contracts.messages.archive import StoreInfo
 from emporium.core.ledger.sales import Ledger, chain_of, decode_row
-from emporium.core.ops.config.archive_target import is_url
 from emporium.core.replication.wire import Unsupported
 from emporium.local.errors import LocalError
 
@@ -94,12 +94,6 @@ class Header(msgspec.Struct, frozen=True):
     def is_partial(self) -> bool:
         """Whether some rows that existed when the history began are not archived yet."""
         return self.last < self.origin.rows
-
-    @property
-    def is_used(self) -> bool:
-        """Whether the store may have had any order or item change since it got its initial
-        items."""
-        return bool(self.stamp) or self.is_partial
 
 
 class _Versioned(msgspec.Struct):
@@ -274,6 +268,11 @@ def encode(header: Header, rows: Sequence[str]) -> bytes:
     return gzip.compress(text.encode(), compresslevel=1, mtime=0)
 
 
+def is_of_group(history: str, group: str) -> bool:
+    """Whether a history is a branch of the catalog group with the id `group`."""
+    return history.startswith(f"{group[:16]}-")
+
+
 @dataclass(frozen=True)
 class History:
     """The archived ledger of one catalog group. A restored or reinitialized store has a new group,
@@ -292,10 +291,6 @@ class History:
     def all(objects: Objects) -> list[History]:
         """List the histories in an archive. Unrelated objects are ignored. Raises StorageError."""
         return [History(objects, name) for name in objects.names("") if _HISTORY.fullmatch(name)]
-
-    def belongs_to(self, group: str) -> bool:
-        """Whether this history is a branch of the catalog group with the id `group`."""
-        return self.name.startswith(f"{group[:16]}-")
 
     @property
     def branch(self) -> int:
@@ -350,16 +345,6 @@ class History:
                     rows = run.rows(first, self.objects.get(run.key(first)))
                     return decode_row(rows[row - first]).chain
         return None
-
-    def expect_mounted(self) -> None:
-        """Raise StorageError if the target is a directory without any history. Its volume is then
-        probably not mounted, and writes would fill the disk that has the mount point."""
-        if not is_url(url := self.objects.url) and not History.all(self.objects):
-            raise StorageError(
-                url,
-                "the archive has vanished from its directory",
-                f"mount its volume, or create the directory {url}/{self.name} to start again there",
-            )
 
     def delete(self) -> None:
         """Delete the whole history. Raises StorageError."""

@@ -22,6 +22,8 @@ from emporium.admin.archive.layout import (
     read_header,
 )
 
+IDLE_MARK_MS: Final = 10_000
+"""How often a new marker confirms that the archive is up to date while nothing is sold."""
 _MAX_MARKERS: Final = 1_000  # a history has more markers only if deleting them fails
 
 

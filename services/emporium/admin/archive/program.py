@@ -13,8 +13,11 @@ from typing import Final
 
 from emporium.admin.archive.archiver import MAINTENANCE_S, Archiver
 from emporium.admin.archive.bases import Retention
+from emporium.admin.archive.claimant import Claimant
+from emporium.admin.archive.claims import PLACE
 from emporium.admin.archive.layout import Report
 from emporium.admin.archive.source import CatalogLeader, Source
+from emporium.admin.archive.survey import Watch
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.ca_option import ADJACENT, add_ca_file, ca_file_of
 from emporium.admin.public_ports import PublicPorts
@@ -22,7 +25,6 @@ from emporium.core.ops.config.arguments import of_kind
 from emporium.core.ops.config.setting_kinds import ADDRESSES
 from emporium.core.ops.config.settings import SETTINGS
 from emporium.core.ops.config.token_files import token_to_send
-from emporium.core.ops.files import replace_file
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 
@@ -41,12 +43,18 @@ def archiving(
     source: Source,
     target: str,
     retention: Retention,
-    state_file: Path | None,
     report: Report,
     ended: Report,
-) -> Iterator[None]:
+    *,
+    place: str = "",
+    watch: Watch | None = None,
+    ready: Callable[[], None] = lambda: None,
+    has_stopped: Callable[[], bool] = lambda: False,
+) -> Iterator[Archiver]:
     """Archive in the background during the `with` block, and once more at its end. `ended` is then
-    called with a message that says whether the archive is complete. Raises LocalError."""
+    called with a message that says whether the archive is complete. `ready` is called once the
+    archiver works. `has_stopped` tells at the end whether the store can sell no more. Raises
+    LocalError."""
     started, stopping, verified = threading.Event(), threading.Event(), threading.Event()
 
     def try_report(line: str) -> None:
@@ -56,9 +64,9 @@ def archiving(
     def follow() -> None:
         while not stopping.is_set():
             due = time.monotonic() + PERIOD_S
-            archiver.sync(copied=lambda: state.write(objects.url))
+            archiver.sync(copied=ready)
             if archiver.silent_ms >= OUTAGE_MS:
-                state.write(state.target or "")
+                ready()
             started.set()
             stopping.wait(due - time.monotonic())
         until = time.monotonic() + WAIT_S
@@ -66,17 +74,20 @@ def archiving(
         checker.join()
         if _check(archiver, lambda: time.monotonic() > until):
             verified.set()
+        if has_stopped():
+            with contextlib.suppress(LocalError):  # a successor then watches the archive instead
+                archiver.claimant.release()
 
     with open_target(target) as objects:
-        archiver, state = Archiver(source, objects, retention, try_report), _StateFile(state_file)
-        archiver.was_in_use = state.target == objects.url
+        claimant = Claimant(source, objects, place, watch or Watch())
+        archiver = Archiver(source, objects, claimant, retention, try_report)
         follower = threading.Thread(target=follow, name="archive", daemon=True)
         checker = threading.Thread(target=_maintain, args=(archiver, stopping), daemon=True)
         checker.start()
         follower.start()
         try:
             started.wait(WAIT_S)
-            yield
+            yield archiver
         finally:
             stopping.set()
             follower.join(WAIT_S)
@@ -108,22 +119,6 @@ def _maintain(archiver: Archiver, stopping: threading.Event) -> None:
             else:
                 delay = min(2 * delay, MAINTENANCE_S)
                 due = time.monotonic() + delay
-
-
-class _StateFile:
-    """A file that exists once the archiver is ready. It names the target last written to."""
-
-    def __init__(self, path: Path | None) -> None:
-        self._path = path
-        self.target: str | None = None
-        with contextlib.suppress(OSError, UnicodeError):
-            self.target = path.read_text("utf-8") if path else None
-
-    def write(self, target: str) -> None:
-        if self._path and target != self.target:
-            with contextlib.suppress(OSError):  # the write is retried, so keep archiving
-                replace_file(self._path, target)
-                self.target = target
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -161,8 +156,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--state-file",
         type=Path,
         metavar="FILE",
-        help="file to create when the archiver is ready; it records the target, so that a"
-        " directory that has vanished is also reported after a restart (default: none)",
+        help="file to create when the archiver is ready (default: none)",
     )
     for name in ("retention_days", "base_interval_hours"):
         setting = SETTINGS[f"archive_{name}"]
@@ -194,11 +188,23 @@ def run(given: argparse.Namespace, report: Report) -> int:
         derive=bool(given.token_file),
     )
     retention = Retention(given.retention_days, given.base_interval_hours)
+
+    def ready() -> None:
+        with contextlib.suppress(OSError):  # it is retried, so keep archiving
+            if state and not state.exists():
+                state.touch()
+
     with (
         contextlib.suppress(KeyboardInterrupt),
         stop_signals_interrupt(),
         archiving(
-            source, given.target, retention, state, lambda line: report(f"Archive: {line}"), report
+            source,
+            given.target,
+            retention,
+            lambda line: report(f"Archive: {line}"),
+            report,
+            place=os.environ.get(PLACE, ""),
+            ready=ready,
         ),
     ):
         while True:

@@ -2,14 +2,17 @@
 
 import argparse
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain, islice
 from pathlib import Path
 from typing import IO
 
-from emporium.admin.archive.choice import Survey
+from emporium.admin.archive.choice import choose
+from emporium.admin.archive.gap import gap_lines, holds_in
 from emporium.admin.archive.layout import BadObject, Header, History, Report
+from emporium.admin.archive.ownership import Archive, Store, decide, giving_up
+from emporium.admin.archive.survey import describe, survey
 from emporium.admin.archive.undone import undone_changes
 from emporium.admin.backup.object_store import Objects
 from emporium.admin.backup.store_backup import (
@@ -49,7 +52,7 @@ class Restored:
 
     backup: StoreBackup
     history: History
-    tips: dict[str, Header]
+    tips: Mapping[str, Header]
     table: Path
     earliest: int  # the first time that can be restored
     undone: list[str]  # warnings about the omitted rows
@@ -89,7 +92,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         "--history",
         default="",
         metavar="ID",
-        help="history to restore if the archive has several (default: the current one, if certain)",
+        help="history to restore if the archive has several (default: its owner's)",
     )
 
 
@@ -108,36 +111,43 @@ def read_archive(
     *,
     until: int = 0,
     history: str = "",
-    check: Callable[[Header, dict[str, Header]], None] = lambda _tip, _tips: None,
+    check: Callable[[Header, Mapping[str, Header]], None] = lambda _tip, _tips: None,
 ) -> Restored:
     """Build a backup of the store as it was at the time `until` (0: at the end of the archive).
 
     The backup's rows are kept in a file in the directory `scratch`. Before the download, `check` is
-    called with the newest header of the chosen history, and with that of every history. Raises
-    LocalError.
+    called with the newest header of the chosen history, and with that of every history. The backup
+    records that the archived changes which it lacks are given up. Raises LocalError.
     """
     progress(f"reading {objects.url}")
-    survey = Survey(objects)
-    name = survey.choose(history, until, warn)
-    check(survey.tips[name], survey.tips)
-    found = read_history(survey, name, scratch, warn, progress, until)
-    if until or history:
-        return found
-    # The operator has chosen to omit nothing. Name the group as the source, as a backup file does,
-    # so that the state is compared with the archive again before it sells (see `outdated`).
-    catalog = replace(found.backup.catalog, group=name.partition("-")[0])
+    archive = survey(objects)
+    name = choose(archive, history, until)
+    check(archive.tips[name], archive.tips)
+    found = read_history(objects, archive, name, scratch, warn, progress, until)
+    store = Store("", "", holds_in(RowsOfFile(found.table)))
+    verdict = decide(store, archive, is_quiet=True)
+    others = replace(verdict, missing=tuple(row for row in verdict.missing if row.history != name))
+    for line in gap_lines(objects, archive, others, store.holds):
+        warn(f"the restore also omits these changes. {line}")
+    catalog = giving_up(found.backup.catalog, ((r.history, r.number) for r in verdict.missing))
     return replace(found, backup=replace(found.backup, catalog=catalog))
 
 
 def read_history(
-    survey: Survey, name: str, scratch: Path, warn: Report, progress: Progress, until: int
+    objects: Objects,
+    archive: Archive,
+    name: str,
+    scratch: Path,
+    warn: Report,
+    progress: Progress,
+    until: int,
 ) -> Restored:
-    """Like `read_archive`, for the history `name`, which must be in `survey.tips`. Raises
+    """Like `read_archive`, for the history `name`, which must be in `archive.tips`. Raises
     LocalError."""
-    objects, tip = survey.objects, survey.tips[name]
+    tip = archive.tips[name]
     chosen, undone = History(objects, name), list[str]()
     if tip.is_partial:
-        warn(survey.describe(name))
+        warn(describe(archive, name))
     if until > tip.complete_until:
         warn(
             f"the archive is complete only until {time_text(tip.complete_until)}, and lacks any"
@@ -153,7 +163,7 @@ def read_history(
         levels.checked(store.level)
         if any(store.replicas.get(role) not in GROUP_SIZES for role in GROUPS):
             raise BadObject(f"history {name} has the invalid replica counts {store.replicas}")
-        pages = _all_pages(chosen, tip, survey.doubts.get(name, ""), warn)
+        pages = _all_pages(chosen, tip, archive.doubts.get(name, ""), warn)
         with tempfile.TemporaryFile("w+", encoding="utf-8", newline="\n", dir=scratch) as later:
             kept = _pages(pages, tip, until, warn, progress, undone, later)
             stored = _stored(table, chain.from_iterable(kept))
@@ -196,7 +206,7 @@ def read_history(
         modes,
         lambda _: ledger.rows.texts(),
         preset,
-        settings_of(tip, survey.tips),
+        settings_of(tip, archive.tips),
         dict.fromkeys(store.replicas, ledger.orders),
         store.price_decimals,
         table,
@@ -208,10 +218,10 @@ def read_history(
     earliest = (baseline and baseline.stamp) or min(first, tip.origin.time)
     if ledger.shifts.last_row:
         earliest = min(earliest, ledger.record(ledger.shifts.last_row).stamp)
-    return Restored(backup, chosen, survey.tips, table, earliest, undone, read, length)
+    return Restored(backup, chosen, archive.tips, table, earliest, undone, read, length)
 
 
-def settings_of(chosen: Header, tips: dict[str, Header]) -> dict[str, str]:
+def settings_of(chosen: Header, tips: Mapping[str, Header]) -> dict[str, str]:
     """The store settings of the `chosen` history. If the store was private in any later history,
     the restored store is private too."""
     later = (tip.store.settings for tip in tips.values() if tip.origin.rank > chosen.origin.rank)

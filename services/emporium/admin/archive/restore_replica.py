@@ -3,8 +3,7 @@
 Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
 1.8), and the order group then copies its ledger. Once the group exists, `--if-exists` restores
 nothing, because a volume that is behind the archive may be merely lagging rather than rolled back.
-It only records the last archived row in the volume, so that the leader can check that its ledger
-has that row.
+It only leaves proofs in the volume, with which the leader enforces the archive's rule.
 
 Nothing is archived before the group forms, and it forms only once every replica has started. With
 `--if-exists`, a replica that starts late in a first installation therefore finds the same empty
@@ -15,19 +14,19 @@ import argparse
 import os
 import shutil
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from time import sleep
 from typing import Final
 
-from emporium.admin.archive.choice import Survey
+from emporium.admin.archive.claims import PLACE
 from emporium.admin.archive.layout import Header
-from emporium.admin.archive.outdated import expect_current_restore
-from emporium.admin.archive.presence import has_lost_store
-from emporium.admin.archive.proofs import place_proofs
+from emporium.admin.archive.ownership import Action
 from emporium.admin.archive.restore import Restored, add_options, read_archive, settings_of
+from emporium.admin.archive.starting import await_turn, place_proofs, survey_in_time
+from emporium.admin.archive.survey import Watch, survey
 from emporium.admin.backup.object_store import Objects, StorageError, open_target
 from emporium.admin.backup.scratch import remove_abandoned, scratch_in
 from emporium.admin.inspect.quarantine import SET_ASIDE, outline
@@ -49,8 +48,8 @@ from emporium.local.errors import LocalError
 from emporium.local.private_format import is_private
 
 _OWN: Final = "init-container"
-"""The group name that marks a restored state as written by this program, rather than by `emporium
-pods place`."""
+"""The start of the group name that marks a restored state as written by this program, rather than
+by `emporium pods place`."""
 _PENDING: Final = "init-pending"
 """A marker file. The init container creates it in a volume that has no store, and removes it once a
 later run finds a store there. It shows that the volume's journal may never have joined a group."""
@@ -61,7 +60,6 @@ _REJOINS: Final = "Not restoring: the store is running, and this replica recover
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
-_PLACE_ARCHIVE: Final = "run `emporium restore` with that archive and --namespace"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods can reach its server and may list and read it. The restore is"
@@ -88,7 +86,9 @@ def _is_in_use(data: Path) -> bool:
     changed, or the peers that the replica waits for may have lost their volumes too.
     """
     if placed := placed_backup(data, "catalog"):
-        return placed.group != _OWN or ((data / JOURNAL).exists() and _may_have_joined(data))
+        return not placed.group.startswith(_OWN) or (
+            (data / JOURNAL).exists() and _may_have_joined(data)
+        )
     names = [each.name for each in data.iterdir()]
     if _PENDING in names and RESTORED not in names and not any(map(SET_ASIDE.fullmatch, names)):
         return has_old(data) and _may_have_joined(data)
@@ -103,7 +103,7 @@ def _may_have_joined(data: Path) -> bool:
     return bool(report.group or report.problems)
 
 
-def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, Header]) -> None:
+def _check_headers(given: argparse.Namespace, chosen: Header, tips: Mapping[str, Header]) -> None:
     """Raise LocalError if the archive's headers already rule out the restore, so that no rows are
     downloaded in vain."""
     store = chosen.store
@@ -122,13 +122,13 @@ def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, He
 
 
 def _check_not_continued(
-    given: argparse.Namespace, chosen: Header, tips: dict[str, Header], rows: int
+    given: argparse.Namespace, chosen: Header, tips: Mapping[str, Header], rows: int
 ) -> None:
     """Raise LocalError if a store was already restored from the first `rows` rows, and has archived
     further changes in a later history."""
     if given.archive not in ("", given.source):
         with open_target(given.archive, patient=True) as own:
-            tips = tips | Survey(own).tips
+            tips = {**tips, **survey(own).tips}
     for name, tip in tips.items():
         if tip.origin.rank > chosen.origin.rank and tip.last > tip.origin.inherited == rows:
             raise LocalError(
@@ -164,9 +164,11 @@ def _check_orders(given: argparse.Namespace, found: Restored | None) -> None:
 
 def _read(given: argparse.Namespace, objects: Objects, scratch: Path) -> Restored | None:
     """Read the archive, or return None if the store is new. Raises LocalError."""
-    if given.if_exists and not has_lost_store(objects, print):
+    if given.if_exists or given.archive == given.source:
+        _, verdict = await_turn(partial(survey, objects), None, Watch(), print)
         has_seen_store = any((given.data / name).exists() for name in (REJOIN, RESTORE))
-        if not (has_seen_store or given.until or given.history):
+        is_expected = has_seen_store or given.until or given.history or not given.if_exists
+        if verdict.action is Action.SELL and not is_expected:
             return None
     return read_archive(
         objects,
@@ -185,10 +187,6 @@ def _restore(given: argparse.Namespace) -> str:
     remove_abandoned(data)
     if _is_in_use(data):
         (data / _PENDING).unlink(missing_ok=True)
-        if given.archive:
-            expect_current_restore(given.archive, [data], _PLACE_ARCHIVE)
-        if given.if_exists:
-            place_proofs(given.archive or given.source, [data], print)
         return "Not restoring: this volume already has a store."
     (data / _PENDING).touch()
     if _rejoins(given):
@@ -219,9 +217,22 @@ def _restore(given: argparse.Namespace) -> str:
         # Do not mark the volume as private, so that the chart's value `private` alone decides
         # whether the restored store requires tokens.
         record_private(data, private=False)
-        place(data, replace(found.backup.catalog, group=_OWN), table)
+        place(
+            data, replace(found.backup.catalog, group=f"{_OWN}-{found.backup.catalog.group}"), table
+        )
     warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
     return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
+
+
+def _place_proofs(given: argparse.Namespace) -> None:
+    """Keep the replica from selling before the store's own archive allows it."""
+    archive = None
+    if outline(given.data, connect_read_only).group:
+        try:
+            archive = survey_in_time(given.archive)
+        except LocalError as error:
+            print(f"Warning: the data was not compared with the archive: {error}")
+    place_proofs(archive, given.data, os.environ.get(PLACE, ""))
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -243,7 +254,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.set_defaults(private_unset=os.environ.get("RESTORE_PRIVATE_UNSET") == "true")
     add_options(parser)
     try:
-        print(_restore(parser.parse_args(arguments)))
+        print(_restore(given := parser.parse_args(arguments)))
+        if given.archive:
+            _place_proofs(given)
     except (LocalError, FatalError, OSError) as error:
         print(f"NOT RESTORED: {error}\n{getattr(error, 'hint', '')}".strip(), file=sys.stderr)
         if isinstance(error, StorageError):

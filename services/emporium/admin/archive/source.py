@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import asdict, replace
 
-from emporium.admin.archive.layout import Header, History
+from emporium.admin.archive.layout import Header, History, is_of_group
 from emporium.admin.public_ports import PLAIN, PublicPorts
 from emporium.client._transports.tls import handshake, verifying_context
 from emporium.core.contracts.messages.archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
@@ -117,7 +117,7 @@ def read_after(source: Source, history: History, row: int, chain: str, last: int
 
 
 def _continuing(page: RowPage, history: History, row: int, chain: str) -> RowPage:
-    if page.previous != chain or not history.belongs_to(page.group):
+    if page.previous != chain or not is_of_group(history.name, page.group):
         raise OtherHistory(f"the store does not continue history {history.name} at row {row}")
     return page
 

@@ -1,5 +1,4 @@
-"""Checks an archive by restoring each history to a temporary directory. The archive itself is not
-modified."""
+"""Checks an archive by restoring it to a temporary directory, without modifying it."""
 
 import tempfile
 from collections.abc import Iterator
@@ -7,9 +6,11 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from emporium.admin.archive.choice import NoChoice, Survey
+from emporium.admin.archive.choice import NoChoice, choose
 from emporium.admin.archive.layout import BadObject, History, MissingObject, Run, read_header
+from emporium.admin.archive.ownership import Archive
 from emporium.admin.archive.restore import read_history
+from emporium.admin.archive.survey import describe, survey
 from emporium.admin.backup.object_store import Objects, StorageError
 from emporium.admin.backup.store_backup import Progress
 from emporium.admin.inspect.findings import Finding
@@ -30,22 +31,21 @@ def verify_archive(
     history: str = "",
     every_object: bool = False,
 ) -> list[Finding]:
-    """Check every history, or only `history`, and return the findings. The last finding says
-    whether a restore with the same options succeeds. Raises LocalError if the archive cannot be
-    reached."""
+    """Check the history that a restore would take, and return the findings. The other histories are
+    checked only with `every_object`, or if there is no choice. The last finding says whether a
+    restore with the same options succeeds. Raises LocalError if the archive cannot be reached."""
     progress(f"reading {objects.url}")
-    survey, findings, restorable = Survey(objects), [], set()
-    names, chosen = survey.names(), ""
+    archive, findings, restorable, chosen = survey(objects), [], set(), ""
     try:
-        chosen = survey.choose(history, until, lambda _: None)
+        chosen = choose(archive, history, until)
     except NoChoice as error:
         verdict = f"would stop: {error.reason}; choose one with --history ID"
-    except StorageError:
-        raise
-    except LocalError as error:
-        verdict = f"would stop: {error}"
-    for name in [history] if history in names else names:
-        result, *flaws = _replay(survey, name, until * (name == chosen), progress)
+    for name in [history] if history in archive.histories else archive.histories:
+        if chosen not in ("", name) and not (every_object and name in archive.tips):
+            detail = describe(archive, name).removeprefix(f"{name}: ")
+            findings.append(Finding(f"{name} skipped", passed=True, detail=detail))
+            continue
+        result, *flaws = _replay(objects, archive, name, until * (name == chosen), progress)
         found = History(objects, name)
         bad = _bad_objects(found, progress, scan=every_object or bool(flaws) or not result.passed)
         reported = "".join(each.detail for each in (result, *flaws))
@@ -63,20 +63,24 @@ def _wrong(name: str, detail: str) -> Finding:
     return Finding(name, passed=False, detail=detail)
 
 
-def _replay(survey: Survey, name: str, until: int, progress: Progress) -> list[Finding]:
+def _replay(
+    objects: Objects, archive: Archive, name: str, until: int, progress: Progress
+) -> list[Finding]:
     """Restore the history `name` to a temporary directory. Returns a finding with the outcome,
     followed by a failed finding for each warning."""
-    if name not in survey.tips:
-        return [_wrong(name, survey.doubts[name])]
+    if name not in archive.tips:
+        return [_wrong(name, archive.doubts.get(name, "it was claimed, but has no objects"))]
     warnings: list[str] = []
     with tempfile.TemporaryDirectory(prefix="emporium-verify-") as scratch:
         try:
-            found = read_history(survey, name, Path(scratch), warnings.append, progress, until)
+            found = read_history(
+                objects, archive, name, Path(scratch), warnings.append, progress, until
+            )
         except StorageError:
             raise
         except LocalError as error:
             hint = error.hint.removeprefix("nothing was changed").lstrip("; ")
-            orders = plural(survey.tips[name].orders, "order")
+            orders = plural(archive.tips[name].orders, "order")
             return [_wrong(name, f"{orders}, not restorable: {error}{hint and '; '}{hint}")]
     warnings += broken_rules(found.backup.catalog.head)
     last = min(filter(None, [until, found.tip.complete_until]))

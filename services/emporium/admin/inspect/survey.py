@@ -16,7 +16,7 @@ from emporium.admin.inspect.histories import (
     overruled,
     replayable,
 )
-from emporium.admin.inspect.missing_rows import Ends, lacking_source, recovery_from
+from emporium.admin.inspect.missing_rows import lacking_source, recovery_from
 from emporium.admin.inspect.placed import is_placed
 from emporium.admin.inspect.replay import ReplicaLog, UnsupportedState, choose_log
 from emporium.admin.inspect.salvage import salvage
@@ -125,14 +125,9 @@ def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) 
     ]
 
 
-def compare_groups(
-    folder: StoreFolder,
-    logs: Mapping[str, list[ReplicaLog]],
-    archive: str = "",
-    ends: Ends | None = None,
-) -> Comparison | None:
-    """Compare the journals of both groups with each other, and with the `ends` of `archive`. None
-    if the store will start from a restored state instead. Raises LocalError."""
+def compare_groups(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> Comparison | None:
+    """Compare the journals of both groups with each other. None if the store will start from a
+    restored state instead. Raises LocalError."""
     if is_placed(folder, logs["catalog"]):
         return None
     catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
@@ -148,13 +143,13 @@ def compare_groups(
         problems[COMPLETE] = f"the catalog has no majority; the best journal is {listed([best])}"
     elif not best.is_in(catalog.histories[0].state):
         problems[COMPLETE] = f"{listed(catalog.histories[:1])} lacks rows of {listed([best])}"
-    lacking = partial(lacking_source, folder, logs["catalog"], ends=ends)
+    lacking = partial(lacking_source, folder, logs["catalog"])
     if source := lacking(histories[0].state):
         problems[NONE_MISSING] = f"the store lacks committed changes of {source_text(source)}"
     advice = remedy(folder)
     is_elsewhere = source and all(each.log.name != source for each in histories)
     if is_elsewhere and all(lacking(each.state) for each in histories):
-        advice = recovery_from(folder, source, archive)
+        advice = recovery_from(folder, source)
     elif not catalog.no_majority and best.is_quarantined:
         advice += f"; or, {KEEP_CURRENT}"
     return Comparison(catalog, order, problems, advice)

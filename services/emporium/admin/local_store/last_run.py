@@ -30,7 +30,6 @@ class Run:
     """One run of `up`. `settings` is keyed by the names that users see in messages."""
 
     settings: dict[str, str]
-    was_copied: bool  # whether the data directory was copied or moved at any time before this run
     place: Place | None = None
 
     def record(self, folder: StoreFolder) -> dict[str, Any]:
@@ -53,10 +52,9 @@ def next_run(
     last = _read(folder)
     before = last.settings if last else {}
     now = _settings(folder, plan) | {"--restart": str(restart).lower()}
-    is_copy = may_be_copy(folder, last.place if last else None)
-    run = Run(now, is_copy or bool(last and last.was_copied))
-    original = last.place if last and is_copy else None
-    if original and now.get(_ARCHIVE) == before.get(_ARCHIVE, "") and is_occupied(original):
+    run, original = Run(now), last.place if last else None
+    is_copy = original and may_be_copy(folder, original) and is_occupied(original)
+    if original and is_copy and now.get(_ARCHIVE) == before.get(_ARCHIVE, ""):
         raise CommandLineError(
             f"{folder.root} is a copy of {original.path}, which archives to {now[_ARCHIVE]}",
             "pass --archive '' or a target of its own; if this directory replaces the original,"
@@ -67,25 +65,6 @@ def next_run(
     if last is None and existing.get("settings_restored"):
         return run, ["Settings that are in neither the backup nor the options have their defaults."]
     return run, (_changes(before, now) if last else []) + _warnings(before, now)
-
-
-def unconfirmed_archive(folder: StoreFolder, run: Run) -> str:
-    """The archive of `run`, if the directory may be a copy that has not written there yet. This
-    applies to every start, because a clone keeps its original's boot script."""
-    target, last = run.settings.get(_ARCHIVE, ""), _read(folder)
-    if last and last.settings.get(_ARCHIVE) == target and not may_be_copy(folder, last.place):
-        return ""
-    return target if run.was_copied else ""
-
-
-def is_copy_without(folder: StoreFolder, archive: str) -> bool:
-    """Whether the directory is a copy of another store's directory, and has not replaced that store
-    as the writer of `archive`."""
-    if (last := _read(folder)) is None:
-        return False
-    if last.place and may_be_copy(folder, last.place) and is_occupied(last.place):
-        return True
-    return last.was_copied and last.settings.get(_ARCHIVE) != archive
 
 
 def _read(folder: StoreFolder) -> Run | None:

@@ -11,7 +11,7 @@ from emporium.admin.recovery.force_new_plan import ForceNewPlan
 from emporium.admin.recovery.survivors import defect
 from emporium.core.contracts.health.commands import FORCE_NEW
 from emporium.core.contracts.messages.events import EVENTS_LEVEL
-from emporium.core.contracts.messages.missing_orders import is_history, source_text
+from emporium.core.contracts.messages.missing_orders import is_archive, source_text
 from emporium.core.ops.terminal import plural
 from emporium.roles.catalog.state_machine import CatalogState
 
@@ -61,9 +61,9 @@ def _proven_losses(plan: ForceNewPlan) -> Iterator[str]:
     source = lacking_source(plan.folder, plan.logs, plan.state) if plan.role == "catalog" else ""
     # `source` has committed rows that the new catalog lacks. If it is a replica with a conflicting
     # history, `explain` already warns about it.
-    if source and (is_history(source) or not plan.conflict):
+    if source and (is_archive(source) or not plan.conflict):
         yield (
-            f"WARNING: the new catalog would sell without the changes of {source_text(source)}."
+            f"WARNING: the new catalog would lack the changes of {source_text(source)}."
             f" {recovery_from(plan.folder, source)}."
         )
 

@@ -1,20 +1,12 @@
 """Connects `up`, `restore` and `verify` to a local store's archive."""
 
 import argparse
-from contextlib import AbstractContextManager
 
-from emporium.admin.archive.local_store import archiving
 from emporium.admin.archive.verify import verify_archive
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.inspect.findings import Finding
 from emporium.cli.shared.console import Console
 from emporium.local.folder import StoreFolder, read_json
-from emporium.local.launcher import Launcher
-
-
-def while_up(launcher: Launcher, like: str, console: Console) -> AbstractContextManager[None]:
-    """Archive the store during a `with` block, and print the archiver's messages."""
-    return archiving(launcher, like, console.line)
 
 
 def chooses_in_archive(arguments: argparse.Namespace) -> bool:
@@ -32,7 +24,7 @@ def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:
     with open_target(arguments.archive, patient=True) as objects:
         console.line(f"Checking the hash chain in {objects.url}, and replaying it.")
         if not arguments.all:
-            console.line("Objects that a base backup supersedes are checked only with --all.")
+            console.line("Superseded histories and objects are checked only with --all.")
         return verify_archive(
             objects,
             console.progress,

@@ -5,8 +5,12 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from emporium.admin.archive.outdated import archived_after
+from emporium.admin.archive.gap import gap_lines, holds_in
+from emporium.admin.archive.ownership import EVERY_ROW, Store, decide, giving_up
+from emporium.admin.archive.starting import stopped_store
+from emporium.admin.archive.survey import survey
 from emporium.admin.backup import pods, release_data, store_backup
+from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.store_backup import StoreBackup
 from emporium.admin.inspect.rules import broken_rules
 from emporium.cli.selection import release
@@ -14,6 +18,10 @@ from emporium.cli.shared.confirmation import require_yes
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.restoring import show_restored
 from emporium.core.ops.errors import JournalError
+from emporium.core.ops.files import RESTORE, replace_file
+from emporium.core.storage.backup import encode_backup
+from emporium.core.storage.journal import RESTORED_ROWS
+from emporium.core.storage.row_table import RowsOfFile
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 
@@ -31,12 +39,18 @@ def replace_data(
     store = release.find(arguments, console.progress)
     archive = pods.archive_of(store.statefulset("catalog"))
     restored = release_data.prepare(
-        store, backup, arguments.file, scratch / "restored", confirms_archive=bool(archive)
+        store, backup, arguments.file, scratch / "restored", confirms_archive=False
     )
     current = release_data.pulled(store, scratch / "current", warn)
     loss = _loss(current, backup)
     if archive:
-        loss += f"\n{_archived_loss(archive, restored)}"
+        text, rows = _archived_loss(archive, restored)
+        loss += f"\n{text}"
+        # The release's own history grows until the restore stops it.
+        if group := stopped_store(list(current.root.glob("replicas/catalog-?")), "").group:
+            rows.append((group[:16], EVERY_ROW))
+        for header in restored.root.glob(f"replicas/catalog-?/{RESTORE}"):
+            replace_file(header, encode_backup(giving_up(backup.catalog, rows)))
     if arguments.yes:
         warn(loss)
     else:
@@ -53,12 +67,6 @@ def replace_data(
         warn(f"Warning: {line}")
     release_data.wait_until_selling(store)
     show_restored(console, backup, f"{release.name_of(store)}. The store is selling.")
-    if archive:
-        console.line(
-            f"If {archive} has discarded orders in an old history, reconcile them and move that"
-            " history away, or the store cannot restore itself after a loss; see"
-            " docs/operating/restore.md#histories."
-        )
 
 
 def _loss(current: StoreFolder, backup: StoreBackup) -> str:
@@ -69,16 +77,23 @@ def _loss(current: StoreFolder, backup: StoreBackup) -> str:
     return f"{text} The restore stops the store, and discards any order placed until then."
 
 
-def _archived_loss(archive: str, restored: StoreFolder) -> str:
-    """Describe what the restore gives up of the archive, which may be ahead of the volumes."""
+def _archived_loss(archive: str, restored: StoreFolder) -> tuple[str, list[tuple[str, int]]]:
+    """Describe what the restore gives up of the archive, which may be ahead of the volumes. Also
+    returns those histories, and the last row that was counted in each."""
+    store = Store("", "", holds_in(RowsOfFile(restored.replica("catalog-0") / RESTORED_ROWS)))
     try:
-        gaps = archived_after(archive, restored.replica("catalog-0"))
+        with open_target(archive) as objects:
+            # Other credentials or another endpoint may lead to an empty bucket of the same name.
+            if not (found := survey(objects)).histories:
+                raise LocalError("no history was found")  # noqa: TRY301 - as for any other cause
+            verdict = decide(store, found, is_quiet=True)
+            gaps = gap_lines(objects, found, verdict, store.holds)
     except (LocalError, JournalError) as error:
         return (
             f"The archive {archive} cannot be read from this machine: {error}\nIt may have orders"
             " that the volumes lack. The store will lose them too, and sell their stock again."
-        )
+        ), [("", EVERY_ROW)]
     if not gaps:
-        return f"The archive {archive} has no later changes of the backup's store."
+        return f"The archive {archive} has no later changes.", []
     loss = f"The store will lose these changes in {archive}, and sell their stock again:"
-    return "\n  ".join([loss, *gaps])
+    return "\n  ".join([loss, *gaps]), [(row.history, row.number) for row in verdict.missing]

@@ -1,87 +1,121 @@
-"""Protects a store and its archive before `up` starts it.
-
-An empty store must not sell what its archive has sold, a restored store must not silently stop
-archiving, and a copy must not write to its original's archive.
-"""
+"""Compares a store with its archive before `up` starts it, and restores a lost store."""
 
 import argparse
 import os
+import shlex
+from functools import partial
 from pathlib import Path
 
-from emporium.admin.archive.presence import MOUNTED, NoArchiveError, has_lost_store, seems_new
+from emporium.admin.archive.choice import NoChoice
+from emporium.admin.archive.layout import Report
+from emporium.admin.archive.local_store import catalogs_of
+from emporium.admin.archive.ownership import Action, Archive
+from emporium.admin.archive.starting import (
+    OwnerRunning,
+    await_turn,
+    place_proofs,
+    stopped_store,
+    survey_in_time,
+)
+from emporium.admin.archive.survey import MOUNTED, NoArchiveError, Watch, survey
 from emporium.admin.backup.object_store import open_target
+from emporium.admin.backup.scratch import remove_abandoned
 from emporium.admin.backup.store_backup import HAD_ARCHIVE, check_stopped
 from emporium.admin.backup.unfinished import is_empty, mark_if_empty, restoring, unmark
-from emporium.admin.local_store.last_run import unconfirmed_archive
+from emporium.cli.shared.archive import archive_of
 from emporium.cli.shared.confirmation import can_ask, require_yes
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.restoring import backup_from, place
 from emporium.cli.up.arguments import RequestedStore
 from emporium.cli.up.settings import chosen_settings
-from emporium.local.errors import CommandLineError
+from emporium.core.ops.errors import FatalError
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, read_json
+from emporium.local.place import place_of
 
 
-def restore_lost_store(
-    arguments: argparse.Namespace, folder: StoreFolder, console: Console
-) -> None:
-    """Restore the archive if it has a store, and the data directory has none. Raises LocalError,
-    also if that cannot be determined."""
-    target = chosen_settings(arguments, os.environ, folder).get("ARCHIVE")
-    if not target or not is_empty(folder):
-        return
-    check_stopped(folder)
-    with open_target(target, patient=True) as objects:
-        try:
-            is_lost = has_lost_store(objects, console.line)
-        except NoArchiveError:
-            if not _may_create(Path(objects.url), folder, console):
-                raise
-            objects.put(MOUNTED, b"")
-            # The volume may have been mounted while the question was open.
-            is_lost = has_lost_store(objects, console.line)
-    if is_lost or (folder.restoring_file.exists() and not unmark(folder)):
+class ArchiveCheck:
+    """The steps of one start. The archiver continues its `watch`. Methods raise LocalError."""
+
+    def __init__(
+        self, arguments: argparse.Namespace, folder: StoreFolder, console: Console
+    ) -> None:
+        self._arguments, self._folder, self._console = arguments, folder, console
+        self._warn: Report = partial(console.line, style="yellow")
+        self._target = chosen_settings(arguments, os.environ, folder).get("ARCHIVE", "")
+        self._archive: Archive | None = None
+        self.watch = Watch()
+
+    def restore_lost_store(self) -> None:
+        """Restore the archive if it has a store, and the data directory has none."""
+        folder, target = self._folder, self._target
+        remove_abandoned(folder.root)
+        if not target or not is_empty(folder):
+            return
+        check_stopped(folder)
+        with open_target(target, patient=True) as objects:
+            read = partial(survey, objects)
+            try:
+                read()
+            except NoArchiveError as error:
+                self._create(error, may_ask=not folder.was_used())
+            _, verdict = await_turn(read, None, self.watch, self._console.line)
+        if verdict.action is Action.SELL and (not folder.restoring_file.exists() or unmark(folder)):
+            return
         mark_if_empty(folder)
-        with restoring(folder), backup_from(target, folder, console) as backup:
-            place(folder, backup, arguments.mode, console)
+        try:
+            with restoring(folder), backup_from(target, folder, self._console) as backup:
+                place(folder, backup, self._arguments.mode, self._console)
+        except NoChoice as error:
+            command = folder.command(f"restore {shlex.quote(target)} --history ID")
+            raise LocalError(str(error), f"choose one with {command}, and start again") from None
 
+    def await_former_owner(self, requested: RequestedStore) -> None:
+        """Refuse to start a store with data beside a running owner of its archive."""
+        folder, target = self._folder, self._target
+        if not target:
+            if self._arguments.archive is None and HAD_ARCHIVE in (
+                read_json(folder.settings_file) or {}
+            ):
+                raise CommandLineError(
+                    f"{folder.root} was restored from a store that may have had an archive",
+                    "add --archive TARGET if it replaces that store, or --archive '' for a drill",
+                )
+        elif requested.existing:
+            store = stopped_store(self._catalogs(requested), place_of(folder).id)
+            try:
+                read = partial(survey_in_time, target)
+                self._archive, _ = await_turn(read, store, self.watch, self._console.line)
+            except OwnerRunning:
+                raise
+            except LocalError as error:
+                if isinstance(error, NoArchiveError) and target != archive_of(folder):
+                    self._create(error, may_ask=True)
+                    return self.await_former_owner(requested)
+                self._warn(f"Warning: the data was not compared with the archive: {error}")
+        return None
 
-def _may_create(archive: Path, folder: StoreFolder, console: Console) -> bool:
-    """Whether an empty store may create its archive. Raises CommandLineError on a refusal."""
-    if folder.was_used():
-        return False
-    if seems_new(archive, folder.root):
-        return True
-    if not can_ask():
-        return False
-    require_yes(
-        console,
-        "start",
-        f"{archive} has no archive, so this creates a new store. If the store has run before, its"
-        " seats would be sold again: mount the archive's volume, or correct the path.",
-    )
-    return True
+    def place_proofs(self, requested: RequestedStore) -> None:
+        """Keep the catalog from selling before the archive's state allows it."""
+        folder = self._folder
+        for directory in self._catalogs(requested) if self._target else ():
+            try:
+                place_proofs(self._archive, directory, place_of(folder).id)
+            except (FatalError, OSError) as error:  # the replica then fails for the same reason
+                self._warn(f"Warning: {directory} was not compared with the archive: {error}")
 
+    def _catalogs(self, requested: RequestedStore) -> list[Path]:
+        return catalogs_of(self._folder, len(requested.plan.of("catalog")))
 
-def confirm_target(
-    arguments: argparse.Namespace, requested: RequestedStore, folder: StoreFolder, console: Console
-) -> None:
-    """Raise CommandLineError unless it is certain where the store should archive, if at all."""
-    if "ARCHIVE" not in dict(requested.plan.settings):
-        if arguments.archive is None and HAD_ARCHIVE in (read_json(folder.settings_file) or {}):
-            raise CommandLineError(
-                f"{folder.root} was restored from a store that may have had an archive",
-                "add --archive TARGET if it replaces that store, or --archive '' for a drill",
-            )
-    elif requested.run and (target := unconfirmed_archive(folder, requested.run)):
-        doubt = (
-            f"{folder.root} seems to have been copied or moved. If {target} is the archive of an"
-            " original that is still in use, writing to it stops the original's sales."
+    def _create(self, error: NoArchiveError, *, may_ask: bool) -> None:
+        """Create the archive's directory if the operator agrees. Otherwise raise `error`."""
+        if not (may_ask and can_ask()):
+            raise error
+        require_yes(
+            self._console,
+            "start",
+            f"{self._target} has no archive, so this creates one. If it should have one, its seats"
+            " would be sold again: mount the archive's volume, or correct the path.",
         )
-        if not can_ask():
-            raise CommandLineError(
-                doubt,
-                "for a copy, add --archive ''; to archive there, run this command once at a"
-                " terminal, and confirm",
-            )
-        require_yes(console, "start", doubt)
+        with open_target(self._target) as objects:
+            objects.put(MOUNTED, b"")

@@ -180,7 +180,7 @@ class CatalogService(HasReaders):
         self._orders_seen = 0
         self._pending = PendingRequests(OPEN_LIMIT, self._shares)
         self._batcher = OrderBatcher(self._pending, self._propose, self._keys_of)
-        self._stop = SalesStop(state, self._pending)
+        self._stop = SalesStop(state, self._pending, has_archive=archived is not None)
         self._feed = LedgerFeed()
         self._push_clock = 0  # the log time, computed once for all messages of a push
         self._under_way: dict[str, int] = {}  # units in undecided orders, by item

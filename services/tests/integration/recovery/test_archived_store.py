@@ -16,7 +16,7 @@ import pytest
 import requests
 from msgspec.structs import replace
 
-from emporium.admin.archive import presence, program
+from emporium.admin.archive import program, survey
 from emporium.admin.archive import restore_replica as restore_replica_module
 from emporium.admin.archive.bases import Retention
 from emporium.admin.backup import store_backup
@@ -34,6 +34,7 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import get_json, status_of
+from tests.support.archives import new_archive
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.in_memory.wired_shop import cancel, confirm
 from tests.support.level_3 import call, expect_everything_kept, sender, use_everything
@@ -72,7 +73,7 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
     """The restored store goes on archiving, and is the one that survives the next loss."""
     data, archive, items = (tmp_path / name for name in ("data", "archive", "items.csv"))
     items.write_text("sku,price,stock\nticket,0.01,6\nposter,0.01,8\n")
-    with running(data, "--archive", archive, "--currency", "CHF") as store:
+    with running(data, "--archive", new_archive(archive), "--currency", "CHF") as store:
         send = sender(store)
         use_everything(send)
         cursor = call(send, "GET /v1/events")["next"]
@@ -94,10 +95,8 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
         run("verify", "--all", "--data", data)
         items = run("export", tmp_path / "before", "--data", data)
     shutil.rmtree(data)
-    history = re.findall(r"(\w{16}-1): ", run("restore", archive, "--data", data, code=1))[-1]
-    run("verify", "--archive", archive, code=1)
-    run("verify", "--archive", archive, "--history", history)
-    run("restore", archive, "--history", history, "--data", data)
+    run("verify", "--archive", archive)
+    run("restore", archive, "--data", data)
     restored_settings = json.loads((data / "settings.json").read_text())
     assert restored_settings["CURRENCY"] == "CHF" and "ARCHIVE" not in restored_settings
     with running(data, "--archive", ""):
@@ -145,7 +144,7 @@ def test_an_archive_that_lags_rolls_back_no_surviving_volume(tmp_path, run, monk
     """One catalog volume is lost while its peers are down, then the order group, then the whole
     catalog."""
     data, archive = tmp_path / "data", tmp_path / "archive"
-    monkeypatch.setattr(presence, "sleep", lambda _: None)
+    monkeypatch.setattr(survey, "QUIET_S", 0)
 
     def lose(pattern):
         for volume in list(data.glob(f"replicas/{pattern}")):
@@ -158,10 +157,9 @@ def test_an_archive_that_lags_rolls_back_no_surviving_volume(tmp_path, run, monk
             return call(sender(store), "POST /v1/orders", 201, cart)["number"]
 
     cart = {"item": "a", "quantity": 1}
-    archive.mkdir()
-    (archive / presence.MOUNTED).touch()
+    new_archive(archive)
     run("restore", archive, "--if-exists", "--data", data)
-    with running(data, "--archive", archive, catalog=3):
+    with running(data, "--archive", new_archive(archive), catalog=3):
         run("add-item", "a", "--price", 1, "--stock", 9, "--data", data)
     assert sell() == 1
     lose("catalog-0")
@@ -262,7 +260,7 @@ def test_down_archives_every_acknowledged_order(tmp_path, run):
                 )
                 numbers.append(response.json().get("number", 0))
 
-    with ThreadPoolExecutor(1) as pool, running(data, "--archive", archive) as store:
+    with ThreadPoolExecutor(1) as pool, running(data, "--archive", new_archive(archive)) as store:
         run("add-item", "a", "--price", 1, "--stock", 100_000, "--data", data)
         buyer = pool.submit(buy, sender(store))
         eventually(lambda: any(numbers), "a sale")
@@ -294,10 +292,12 @@ def test_a_restored_catalog_is_ready_once_the_order_group_has_its_ledger(tmp_pat
         launcher.stop(grace_s=0)
 
 
-def test_a_leftover_source_does_not_replace_the_store_s_own_archive(tmp_path):
+def test_a_leftover_source_does_not_replace_the_store_s_own_archive(tmp_path, monkeypatch):
     """A replacement cluster restores from one bucket, and archives to another."""
+    monkeypatch.setattr(survey, "QUIET_S", 0)
     with open_target(str(tmp_path / "old")) as old, open_target(str(tmp_path / "new")) as new:
         Shop().sell_and_archive(old)
+        new_archive(tmp_path / "new")
         assert restore_replica(old.url, tmp_path / "first", "--archive", new.url) == 0
         Shop("b", START + HOUR, restored(old, tmp_path)).sell_and_archive(new)
         assert restore_replica(old.url, tmp_path / "second", "--archive", new.url) == 1
@@ -323,7 +323,8 @@ def test_a_pod_rejects_the_wrong_archive_by_its_headers(tmp_path, capsys, option
     """A download would fail for the missing objects instead."""
     with open_target(str(tmp_path / "archive")) as objects:
         Shop().sell_and_archive(objects)
-        Shop("b", START + HOUR, restored(objects, tmp_path)).sell_and_archive(objects)
+        (shop := Shop("b", START + HOUR, restored(objects, tmp_path))).sell()
+        assert shop.archiver(objects).sync()
     for path in tmp_path.rglob("0*.jsonl.gz"):
         path.unlink()
     assert restore_replica(objects.url, tmp_path / "data", f"--history={'b' * 16}-1", option) == 1
@@ -381,12 +382,12 @@ def test_an_interrupted_restore_does_not_start_empty(tmp_path, monkeypatch, run,
     assert read_store(folder)
 
 
-def archived_once(source, target, state):
+def archived_once(source, target, ready=lambda: None):
     """Start and stop an archiver, and return its last words."""
     said = []
     with (
         mock.patch.object(program, "WAIT_S", 60),
-        program.archiving(source, str(target), Retention(7, 24), state, print, said.append),
+        program.archiving(source, str(target), Retention(7, 24), print, said.append, ready=ready),
     ):
         pass
     return said[0]
@@ -397,20 +398,20 @@ def test_a_stopping_archiver_repairs_the_archive(tmp_path):
     shop = Shop()
     with open_target(str(tmp_path / "archive")) as objects:
         shop.sell_and_archive(objects, 3).history.ledger.delete()
-        archived_once(shop.read, objects.url, None)
+        archived_once(shop.read, objects.url)
         assert restored(objects, tmp_path).ledger.orders == 3
 
 
 def test_a_missing_volume_is_not_replaced_by_the_disk_below(tmp_path):
     """The mount point is an empty directory."""
-    shop, mount, state = Shop(), tmp_path / "mount", tmp_path / "state"
-    assert "Warning" not in archived_once(shop.read, mount, state)
+    shop, mount = Shop(), new_archive(tmp_path / "mount")
+    assert "Warning" not in archived_once(shop.read, mount)
     volume = mount.rename(tmp_path / "volume")
     mount.mkdir()
-    assert "Warning" in archived_once(shop.read, mount, state)
+    assert "Warning" in archived_once(shop.read, mount)
     assert shop.reports[-1].problem and not list(mount.iterdir())
     volume.replace(mount)
-    assert "Warning" not in archived_once(shop.read, mount, state)
+    assert "Warning" not in archived_once(shop.read, mount)
 
 
 @pytest.mark.parametrize("silent_ms", [0, program.OUTAGE_MS])
@@ -418,7 +419,7 @@ def test_a_failing_archiver_is_ready_only_if_no_other_works(tmp_path, silent_ms)
     """So a rollout keeps the working archivers, but does not wait for an outage to end."""
     shop, state = Shop(), tmp_path / "state"
     (file := tmp_path / "file").touch()
-    archived_once(lambda query: replace(shop.read(query), silent_ms=silent_ms), file, state)
+    archived_once(lambda query: replace(shop.read(query), silent_ms=silent_ms), file, state.touch)
     assert state.exists() == bool(silent_ms)
 
 
@@ -427,7 +428,7 @@ def test_a_failing_archiver_is_ready_only_if_no_other_works(tmp_path, silent_ms)
 def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
     """The first check has finished before."""
     data, archive = tmp_path / "data", tmp_path / "archive"
-    with running(data, "--archive", archive) as store:
+    with running(data, "--archive", new_archive(archive)) as store:
         run("add-item", "a", "--price", 1, "--stock", 9, "--data", data)
         eventually(lambda: lag(run, "--data", data).get("archive_verified_at"), "a check")
         eventually(lambda: lag(run, "--data", data).get("archive_lag_rows") == 0, "no lag")
@@ -446,7 +447,7 @@ def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
 def test_down_fails_if_the_archive_vanished_after_the_last_change(tmp_path, run):
     """`down && rm -rf data` would delete the only copy."""
     data, archive = tmp_path / "data", tmp_path / "archive"
-    with running(data, "--archive", archive):
+    with running(data, "--archive", new_archive(archive)):
         run("add-item", "a", "--price", 1, "--stock", 9, "--data", data)
         eventually(lambda: any(archive.glob("*/ledger/0*.gz")), "an upload")
         eventually(lambda: lag(run, "--data", data).get("archive_lag_rows") == 0, "no lag")
@@ -475,5 +476,5 @@ def test_an_emptied_history_is_not_overlooked(tmp_path, run):
         Shop("b", START + HOUR, restored(objects, tmp_path)).sell_and_archive(objects)
     for path in archive.glob("b*/**/*.gz"):
         path.unlink()
-    assert "b" * 16 in run("verify", "--archive", archive, code=1)
+    assert "b" * 16 in run("verify", "--archive", new_archive(archive), code=1)
     assert "b" * 16 in run("restore", archive, "--data", tmp_path / "data", code=1)

@@ -77,25 +77,13 @@ def agreed_verdict(store):
     return status if all(agreements.values()) else None
 
 
-def start_without_conflicts(store):
-    """Run `up`. After `force-new`, it may first list archived histories to move away."""
-    try:
-        store.up()
-    except AssertionError:
-        if not (names := re.findall(r"History (\w{16}-\d+):", store.process.text)):
-            raise
-        for name in names:
-            (store.archive / name).rename(store.archive / f"moved-{name}")
-        store.up()
-
-
 def follow_remedy(store, output):
     """Run the commands of the first remedy that has any, with the consent that they ask for."""
     remedies = (re.findall(r"`emporium ([^`]+)`", line) for line in output.splitlines())
     commands = [shlex.split(each) for each in next(filter(None, remedies), [])]
     for words in commands:
         if words[0] == "up":
-            start_without_conflicts(store)
+            store.up()
         elif "force-new" in words:
             store.run(*words, "--i-accept-losing-acknowledged-purchases")
         elif words[0] == "restore":

@@ -8,6 +8,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.local import ports
 from emporium.local.folder import StoreFolder
 from emporium.local.layout import DEFAULT_COUNTS, HOST, port_offsets
+from tests.support.archives import new_archive
 from tests.support.level_3 import call, sender
 from tests.support.processes.up_process import Up
 from tests.support.waiting import eventually
@@ -22,7 +23,7 @@ def test_no_archived_seat_sells_again_after_the_loss_of_all_disks(tmp_path, run)
     folder, items = StoreFolder(tmp_path / "sale"), tmp_path / "items.csv"
     items.write_text(f"sku,price,stock\ngala,45,{SEATS}\n")
     port = ports.free_base(HOST, port_offsets(DEFAULT_COUNTS))
-    words = ["--edition=shop", f"--archive={tmp_path}/archive", f"--items={items}"]
+    words = ["--edition=shop", f"--archive={new_archive(tmp_path / 'archive')}", f"--items={items}"]
     words += [f"--data={folder.root}", f"--port={port}"]
 
     first = Up(*words)

@@ -12,8 +12,6 @@ from contextlib import closing
 
 import pytest
 
-from emporium.core.storage.proofs_file import PROOFS
-from emporium.local.folder import write_json
 from tests.support.processes.faulty_store import CATALOGS, NODES, FaultyStore
 from tests.support.waiting import eventually
 
@@ -119,9 +117,6 @@ def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
         store.close()
         real = store.folder.root.rename(tmp_path / "real")
         shutil.copytree(real, store.folder.root)
-        assert store.run("up", "--archive", str(store.archive)).returncode == 2
-        write_json(store.folder.settings_file, {})  # an exact clone cannot be recognized
-        store.folder.events_file.unlink()
         store.up()
         assert store.run("edit-item", "gala", "--price", "0.01", "--yes").returncode == 0
         store.sell()
@@ -133,8 +128,7 @@ def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
         status = assert_only_reads(store)
         assert "clone" in status and "`emporium resume-sales" in status
         assert store.run("resume-sales", "--yes").returncode == 0
-        (rehearsal,) = store.archive.glob("*-1")
-        rehearsal.rename(tmp_path / "rehearsal")
+        eventually(lambda: store.run("status").returncode == 0, "the claim")
         store.sold.clear()
         for _ in range(2):
             store.close()
@@ -152,37 +146,13 @@ def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_store_that_has_sold_since_is_first_told_to_resume(machine):
-    """Release 0.5.0 sold on after a rollback, as this store does without its archive."""
-    unmounted = machine.archive.rename(machine.root / "unmounted")
-    machine.sold.clear()
-    machine.up("--archive", "")
-    machine.sell(2)
-    unmounted.rename(machine.archive)
-    machine.up()
-    eventually(lambda: machine.archived_orders("*-2") == machine.sold, "the store's own branch")
-    machine.close()
-    (machine.folder.replica("catalog-0") / PROOFS).unlink()  # that release kept no proof
-    noticed = machine.run("restore", str(machine.archive), "--if-exists")
-    machine.up()
-    for text in (noticed.stderr, machine.run("status").stdout):
-        assert re.search(r"`emporium (\S+)", text)[1] == "resume-sales"
-    assert machine.run("resume-sales", "--yes").returncode == 0
-    machine.close()
-    assert machine.run("restore", str(machine.archive), "--if-exists").returncode == 0
-    machine.up()
-    machine.sell(1)
-    assert machine.sold < machine.orders()
-
-
-@pytest.mark.slow
-def test_restore_if_exists_names_the_newest_history(machine):
+def test_restore_if_exists_leads_to_the_owners_history(machine):
     """After a second return to the snapshot, that is the history of the restored store."""
     for _ in range(2):
         machine.return_to_snapshot(*machine.replicas)
         noticed = machine.run("restore", str(machine.archive), "--if-exists")
         assert noticed.returncode == 1
-        command = re.search(r"`emporium (restore [^`]+)`", noticed.stderr)[1]
+        command = re.search(r"`emporium (restore[^`]*)`", noticed.stderr)[1]
         assert machine.run(*shlex.split(command)).returncode == 0
         machine.up()
         machine.sell(1)
@@ -202,6 +172,7 @@ def test_an_archive_stops_sales_only_once_it_is_reachable(machine):
     assert machine.run("resume-sales").returncode == 2
     assert_only_reads(machine)
     assert machine.run("resume-sales", "--yes").returncode == 0
+    eventually(lambda: machine.run("status").returncode == 0, "the claim")
     assert machine.buy()
     machine.close()
     assert machine.run("restore", str(machine.archive), "--if-exists").returncode == 0
@@ -212,12 +183,11 @@ def test_an_archive_stops_sales_only_once_it_is_reachable(machine):
 
 @pytest.mark.slow
 def test_an_outdated_copy_sells(machine, tmp_path):
-    """The archive belongs to its original."""
+    """It runs without the archive of its original."""
     (tmp_path / "copy").mkdir()
     with closing(FaultyStore(tmp_path / "copy", size=1)) as copy:
         shutil.copytree(machine.folder.root, copy.folder.root)
         for _ in range(2):
-            assert copy.run("restore", str(machine.archive), "--if-exists").returncode == 0
             copy.up("--archive", "")
             copy.sell(1)
             copy.close()

@@ -1,12 +1,16 @@
 """No restore makes a private store public unless the operator asks for it."""
 
+from pathlib import Path
+
 import pytest
 from msgspec.structs import replace
 
 from emporium.admin.archive import restore_replica
 from emporium.admin.archive.archiver import Archiver
 from emporium.admin.archive.bases import Retention
+from emporium.admin.archive.claimant import Claimant
 from emporium.admin.archive.source import CatalogLeader
+from emporium.admin.archive.survey import Watch
 from emporium.admin.backup.object_store import open_target
 from emporium.cli.up.settings import record_settings
 from emporium.core.ops.config.settings import Address
@@ -16,6 +20,7 @@ from emporium.core.storage.restore import placed_backup
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder, read_json
 from emporium.local.private_format import fenced
+from tests.support.archives import new_archive
 from tests.support.in_memory import archived_shop
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.store_journals import logs_with, write_store
@@ -54,12 +59,15 @@ def restores_private(run, tmp_path_factory):
 @pytest.mark.local
 def test_the_replicas_pass_the_setting_on(objects, tmp_path, run, restores_private):
     """As in the chart and Compose, neither the archiver nor `backup` has a settings.json."""
+    new_archive(Path(objects.url))
     counts = {"catalog": 1, "order": 1, "frontend": 1}
     settings = (("PRIVATE", "true"), ("ARCHIVE", objects.url))
     with LocalCluster.fresh(counts, edition="shop", faults=False, settings=settings) as store:
         addresses = [Address(each.host, each.port) for each in store.launcher.plan.of("catalog")]
         source = CatalogLeader(lambda: addresses, store.operator_token)
-        archiver = Archiver(source, objects, Retention(2, 24), print)
+        archiver = Archiver(
+            source, objects, Claimant(source, objects, "", Watch()), Retention(2, 24), print
+        )
         eventually(archiver.sync, "an archive")
         run("backup", tmp_path / "file", "--data", store.folder.root / "replicas")
     assert archiver.history.ledger.latest().store.settings == PRIVATE

@@ -6,8 +6,8 @@ from unittest import mock
 
 import pytest
 
-from emporium.admin.archive import presence, restore_replica
-from emporium.admin.archive.archiver import IDLE_MARK_MS
+from emporium.admin.archive import restore_replica, starting, survey
+from emporium.admin.archive.markers import IDLE_MARK_MS
 from emporium.admin.backup import store_backup
 from emporium.admin.backup.object_store import open_target
 from emporium.cli.main import main
@@ -16,7 +16,7 @@ from emporium.core.storage.restore import placed_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from tests.integration.recovery.test_cut_ledgers import replacement_in_a_full_hall
-from tests.support.in_memory.archived_shop import HOUR, START, Shop, damage, restored
+from tests.support.in_memory.archived_shop import HOUR, START, Shop, damage, restored, unclaim
 from tests.support.in_memory.restarts import restarted
 from tests.support.processes import s3_server
 
@@ -27,11 +27,11 @@ FORMED = {"group": "formed"}
 @pytest.fixture
 def archive(tmp_path, monkeypatch):
     """An empty archive. No peer answers, and watching the archive takes no time."""
-    monkeypatch.setattr(presence, "sleep", lambda _: None)
+    monkeypatch.setattr(survey, "QUIET_S", 0)
     monkeypatch.setattr(restore_replica, "sleep", lambda _: None)
     monkeypatch.setattr(restore_replica, "read_status", lambda _: None)
     with open_target(str(tmp_path / "archive")) as objects:
-        objects.put(presence.MOUNTED, b"")
+        objects.put(survey.MOUNTED, b"")
         yield objects
 
 
@@ -86,7 +86,7 @@ def test_an_unmounted_directory_is_no_first_start(start, archive, tmp_path):
     assert start(archive.url, tmp_path / "data") == STOPPED
     (tmp_path / "archive").mkdir()
     assert start(archive.url, tmp_path / "data") == STOPPED
-    archive.put(presence.MOUNTED, b"")
+    archive.put(survey.MOUNTED, b"")
     assert start(archive.url, tmp_path / "data") == NEW
 
 
@@ -106,11 +106,14 @@ def test_a_damaged_archive_is_no_first_start(start, archive, tmp_path, pattern, 
 
 @both
 def test_unrelated_histories_need_a_choice(start, archive, tmp_path):
-    """A chosen history must exist."""
+    """The archive has no claims. A chosen history must exist."""
     choice = f"--history={'a' * 16}-1"
     assert start(archive.url, tmp_path / "data", choice) == STOPPED
     Shop().sell_and_archive(archive, 2)
-    Shop("b", START + HOUR).sell_and_archive(archive)
+    (other := Shop("b", START + HOUR)).archiver(archive).sync()
+    other.resume_sales()
+    other.sell_and_archive(archive)
+    unclaim(archive)
     assert start(archive.url, tmp_path / "data") == STOPPED
     assert start(archive.url, tmp_path / "data", choice) == 3
 
@@ -128,12 +131,13 @@ def test_an_idle_store_elsewhere_gets_no_twin(start, archive, tmp_path, monkeypa
         shop.now += int(1000 * seconds)
         assert archiver.sync()
 
-    monkeypatch.setattr(presence, "sleep", idle)
+    monkeypatch.setattr(survey, "QUIET_S", 60)
+    monkeypatch.setattr(starting, "sleep", idle)
     assert start(archive.url, tmp_path / "data") == STOPPED
 
 
 def test_the_command_leaves_a_store_and_another_restore_alone(archive, tmp_path):
-    """It does not even need the archive then."""
+    """It does not need the archive then, but fails if the store is out of date."""
     shop, folder = Shop(), StoreFolder(tmp_path / "data")
     folder.make()
     folder.restoring_file.write_text("{}")
@@ -141,9 +145,11 @@ def test_the_command_leaves_a_store_and_another_restore_alone(archive, tmp_path)
     shutil.rmtree(folder.root)
     shop.sell_and_archive(archive)
     assert command(archive.url, folder.root) == 2
-    shop.sell_and_archive(archive)
     assert command(archive.url, folder.root, "--yes") == 2
+    shop.sell_and_archive(archive)
     assert command(str(tmp_path / "unmounted"), folder.root) == 2
+    assert main(["restore", archive.url, f"--data={folder.root}", "--if-exists", "--yes"]) == 1
+    assert outcome(folder.replica("catalog-0")) == 2
 
 
 def test_the_command_resumes_an_interrupted_placement(archive, tmp_path):
@@ -152,7 +158,7 @@ def test_the_command_resumes_an_interrupted_placement(archive, tmp_path):
     with mock.patch.object(store_backup, "retire", side_effect=OSError):
         assert command(archive.url, tmp_path / "data") == STOPPED
     with open_target(str(tmp_path / "empty")) as empty:
-        empty.put(presence.MOUNTED, b"")
+        empty.put(survey.MOUNTED, b"")
         assert command(empty.url, tmp_path / "data") == STOPPED
     assert command(archive.url, tmp_path / "data") == 2
 

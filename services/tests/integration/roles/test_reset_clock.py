@@ -11,6 +11,7 @@ import pytest
 from emporium.admin.backup.object_store import open_target
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
+from tests.support.archives import new_archive
 from tests.support.in_memory.archived_shop import Shop
 from tests.support.level_3 import call, sender
 from tests.support.processes.up_process import Up, config_text
@@ -51,7 +52,7 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     shop.sell(hold_seconds=3_600)
     with open_target(str(old)) as objects:
         assert shop.archiver(objects).sync()
-    with restored(old, "--archive", archive, "--clock-reset", "manual"):
+    with restored(old, "--archive", new_archive(archive), "--clock-reset", "manual"):
         assert "upgrade finalize" in run("reset-clock", "--yes", code=1).err
         run("upgrade", "finalize")
         run("reset-clock", code=2)

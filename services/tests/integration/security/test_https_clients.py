@@ -20,6 +20,7 @@ from emporium.local import ports
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
+from tests.support.archives import new_archive
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.processes.up_process import Up, config_text, run_apart
 
@@ -41,7 +42,7 @@ def folder(tmp_path):
 @pytest.mark.acceptance
 def test_a_store_without_a_plain_port_sells_and_is_archived(folder, tmp_path, monkeypatch, request):
     """The archiver has only its own token. A wrong CA or name is an error, and buys nothing."""
-    archive, ca = str(tmp_path / "archive"), str(folder.root / "https-ca.crt")
+    archive, ca = str(new_archive(tmp_path / "archive")), str(folder.root / "https-ca.crt")
     endpoints = default_endpoints(COUNTS, base=ports.free_base(HOST, port_offsets(COUNTS)))
     settings = {"PLAIN_HTTP": "false", "HTTPS_OFFSET": str(OFFSET), "ARCHIVE": archive}
     store = Launcher(folder, Plan("bookstore", "off", endpoints, settings=tuple(settings.items())))
@@ -116,6 +117,7 @@ def test_up_serves_https_also_after_restarts(up, folder, tmp_path, monkeypatch):
         os.path.relpath(shutil.move(folder.root / name, tmp_path))
         for name in ("https.crt", "https.key")
     )
+    new_archive(tmp_path / "a")
     first = [f"--https-cert-file={cert}", f"--https-key-file={key}", f"--archive={tmp_path}/a"]
     for options in (first, []):
         store = Up(*words, *options)

@@ -3,6 +3,7 @@
 import json
 from typing import Any
 
+from emporium.core.ledger.sales import with_index
 from emporium.core.replication.effects import Persist
 from emporium.core.replication.snapshots.rows import Row
 from emporium.core.storage.memory_journal import MemoryJournal
@@ -20,12 +21,15 @@ def whole(state: CatalogState | OrderState) -> tuple[str, list[str]]:
     return state.head(), row_texts(state)
 
 
-def restarted[State: (CatalogState, OrderState)](state: State, head: str = "") -> State:
-    """A new state machine over the same rows, with the same head or with this one."""
+def restarted[State: (CatalogState, OrderState)](
+    state: State, head: str = "", *, new_group: bool = False
+) -> State:
+    """A new state machine over the same rows, with the same head or with this one. The rows of a
+    `new_group` have no log index."""
     kind = type(state)
     journal = MemoryJournal(lambda: "a")
     journal.open()
-    texts = row_texts(state)
+    texts = [with_index(each, 0) if new_group else each for each in row_texts(state)]
     pairs = zip(state.rows.keys_of("", texts), texts, strict=True)
     journal.write(Persist(rows=[Row(n, key, text) for n, (key, text) in enumerate(pairs, 1)]))
     again = kind(journal.table)

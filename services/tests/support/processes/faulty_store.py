@@ -17,6 +17,7 @@ from emporium.core.ops.files import replace_file
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
+from tests.support.archives import new_archive
 from tests.support.processes.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
@@ -30,7 +31,7 @@ class FaultyStore:
     disk. `era` changes whenever the store may forget a proof of missing orders."""
 
     def __init__(self, root, *, archived=False, size=3):
-        self.archive = root / "archive" if archived else None
+        self.archive = new_archive(root / "archive") if archived else None
         self.replicas = CATALOGS[:size] + ORDERS[:size]
         self.era, self.acknowledged = 0, set()
         self.root, self.folder, self.sold = root, StoreFolder(root / "data"), set()

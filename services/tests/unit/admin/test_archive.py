@@ -27,6 +27,7 @@ from tests.support.in_memory.archived_shop import (
     contents,
     damage,
     restored,
+    unclaim,
 )
 from tests.support.processes import s3_server
 
@@ -96,6 +97,7 @@ def faults(objects, **options):
 
 def as_of_0_3_0(objects):
     """That release has only the marker `latest`."""
+    unclaim(objects)
     for history in layout.History.all(objects):
         (marker,) = history.markers()
         header = replace(layout.read_header(objects, marker), complete=None)
@@ -237,57 +239,8 @@ def test_an_emptied_target_is_filled_again(objects, restore, sales, idle_ms):
     assert contents(restore()) == contents(shop.state)
 
 
-@pytest.mark.parametrize(("group", "sales"), [("b", 1), ("a", 1), ("a", 9)])
-def test_another_store_leaves_the_history_alone(objects, restore, group, sales):
-    """It may be new, or an old copy of the same disks. A restore then has to be told which."""
-    shop, other = Shop(), Shop(group, START + HOUR)
-    shop.sell_and_archive(objects, 3)
-    before = everything(objects, A)
-    other.sell(sales)
-    for _ in range(5):
-        other.now += 25 * HOUR
-        own = other.sell_and_archive(objects).history.name
-        assert A in other.maintained(other.archiver(objects)).problem
-    assert everything(objects, A) == before
-    with pytest.raises(LocalError, match=f"(?s){A}.*{own}"):
-        restore()
-    assert contents(restore([], history=A)) == contents(shop.state)
-    assert contents(restore([], history=own)) == contents(other.state)
-    with pytest.raises(LocalError, match=A):
-        restore(history="../unknown")
-
-
-@pytest.mark.parametrize("resold", [0, 1, 5])
-def test_a_rolled_back_store_has_a_problem_until_the_history_is_moved(objects, restore, resold):
-    """From the first report of every archiver on, while new orders are archived."""
-    Shop().sell_and_archive(objects, 3)
-    shop = Shop()
-    shop.sell()
-    shop.now += HOUR
-    shop.sell(resold)
-    for _ in range(2):
-        assert shop.maintained(archiver := shop.archiver(objects)).uploading
-        assert A in archiver.shortfall()
-        assert contents(restore([], history=archiver.history.name)) == contents(shop.state)
-        shop.sell()
-    assert all(A in report.problem for report in shop.reports)
-    assert restore([], history=A).ledger.orders == 3
-    layout.History(objects, A).delete()
-    assert not shop.maintained(archiver).problem
-    maintained(shop, objects)
-
-
-def test_an_untouched_store_does_not_hide_the_lost_one(objects, restore):
-    """This is the store that starts by itself on new volumes."""
-    shop = Shop()
-    shop.sell_and_archive(objects)
-    assert Shop("b", START + HOUR).archiver(objects).sync()
-    assert contents(restore(said := [])) == contents(shop.state)
-    assert B in str(said)
-
-
 def test_a_restored_store_succeeds_its_source(objects, restore):
-    """Unless the source goes on selling, as during a drill."""
+    """An earlier time is still restored from the source."""
     shop = Shop()
     shop.sell_and_archive(objects, 3)
     successor = Shop("b", START + HOUR, restore())
@@ -295,23 +248,6 @@ def test_a_restored_store_succeeds_its_source(objects, restore):
     assert contents(restore()) == contents(successor.state)
     assert contents(restore(said := [], until=START + HOUR - 1)) == contents(shop.state)
     assert B in str(said)
-    shop.now += 2 * HOUR
-    shop.sell_and_archive(objects)
-    with pytest.raises(LocalError, match=B):
-        restore()
-
-
-def test_a_rewound_store_must_be_named_except_in_an_archive_of_0_3_0(objects, restore):
-    """It looks like a drill with test orders, even once it has more rows than its source."""
-    Shop().sell_and_archive(objects, 3)
-    rewound = Shop("b", START + HOUR, restore(until=START + 1000))
-    rewound.sell_and_archive(objects, 4)
-    with pytest.raises(LocalError, match=f"(?s){A}.*{B}"):
-        restore([])
-    assert len(faults(objects)) == 1 and not faults(objects, history=B)
-    as_of_0_3_0(objects)
-    assert contents(restore(said := [])) == contents(rewound.state)
-    assert A in str(said)
 
 
 @pytest.mark.usefixtures("small_objects")
@@ -460,42 +396,15 @@ def test_a_sole_archiver_reads_new_rows_with_one_request(objects, restore):
 
 
 @pytest.mark.parametrize("group", "ab")
-def test_a_running_archiver_notices_a_replaced_store(objects, restore, group):
+def test_a_running_archiver_notices_a_replaced_store(objects, group):
     """The rows that it has read ahead do not continue the history."""
     shop, other = Shop(), Shop(group, START + HOUR)
     archiver = shop.sell_and_archive(objects, 3)
     before = everything(objects, A)
     other.sell(9)
     vars(shop).update(vars(other))
-    assert archiver.sync()
+    assert not archiver.sync() and not shop.sells
     assert everything(objects, A) == before
-    assert contents(restore([], history=archiver.history.name)) == contents(other.state)
-
-
-def test_no_number_of_drills_hides_the_store(objects, restore):
-    """Each has restored an earlier time, and was started with the store's target."""
-    shop = Shop()
-    shop.sell_and_archive(objects, 4)
-    for hours, group in enumerate("bcd", 1):
-        drill = Shop(group, START + hours * HOUR, restore([], until=START + 1000))
-        assert drill.archiver(objects).sync()
-        with pytest.raises(LocalError, match=f"(?s){A}: 4 orders.*{B}: 1 order"):
-            restore([])
-
-
-def test_a_quiet_store_is_not_replaced_by_its_copy(objects, restore):
-    """It runs again after the copy, without a sale, and reports the other writer."""
-    shop = Shop()
-    shop.sell_and_archive(objects, 2)
-    Shop("b", START + HOUR, restore()).sell_and_archive(objects)
-    shop.now += 2 * HOUR
-    assert (archiver := shop.archiver(objects)).sync()
-    with pytest.raises(LocalError, match=f"(?s){A}.*{B}"):
-        restore([])
-    assert B in shop.maintained(archiver).problem
-    layout.History(objects, B).delete()
-    assert not shop.maintained(archiver).problem
-    assert contents(restore()) == contents(shop.state)
 
 
 def test_a_time_after_the_end_of_the_archive_is_a_warning(objects, restore):
@@ -512,8 +421,8 @@ def test_a_time_after_the_end_of_the_archive_is_a_warning(objects, restore):
 def test_no_key_is_written_twice_within_an_hour(objects, monkeypatch):
     """Servers limit the writes and the versions of a key. Old markers do not pile up either."""
     shop, keys, put = Shop(), [], objects.put
-    monkeypatch.setattr(objects, "put", lambda key, data: (keys.append(key), put(key, data)))
     archivers = [shop.archiver(objects), shop.archiver(objects)]
+    monkeypatch.setattr(objects, "put", lambda key, data: (keys.append(key), put(key, data)))
     for archiver in archivers * 4:
         shop.sell()
         assert archiver.sync()
@@ -642,16 +551,6 @@ def test_a_corrected_clock_corrects_the_end(objects, restore):
     assert not successor.maintained(successor.archiver(objects)).problem
 
 
-def test_a_branch_is_continued_after_the_first_is_moved_away(objects, restore):
-    """The store was started from an old copy of its disks."""
-    Shop().sell_and_archive(objects)
-    shop = Shop("a", START + HOUR)
-    branch = shop.sell_and_archive(objects).history
-    layout.History(objects, A).delete()
-    assert shop.sell_and_archive(objects).history == branch
-    assert contents(restore()) == contents(shop.state)
-
-
 def test_waiting_for_a_new_store_is_no_failure(objects, monkeypatch):
     """A failure raises an alert for 15 minutes, and archivers usually start before the catalog."""
     monkeypatch.setattr("emporium.admin.archive.archiver.LATE_S", 0)
@@ -665,13 +564,3 @@ def test_waiting_for_a_new_store_is_no_failure(objects, monkeypatch):
         assert archiver.problem
         read.side_effect = None
         assert shop.maintained(archiver).failures == failures
-
-
-@pytest.mark.parametrize("orders", [0, 1])
-def test_an_empty_store_reports_the_orders_in_its_archive(objects, orders):
-    """After a total loss, the restore was forgotten. The first report already says so."""
-    lost = Shop()
-    assert lost.sell_and_archive(objects, orders).sync()
-    empty = Shop("b", lost.now + 60_000)
-    assert empty.archiver(objects).sync()
-    assert (A in empty.reports[0].problem) == bool(orders)

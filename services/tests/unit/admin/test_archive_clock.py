@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.admin.archive.choice import Survey
+from emporium.admin.archive.survey import survey
 from emporium.admin.backup.object_store import open_target
 from emporium.local.errors import LocalError
 from tests.support.in_memory.archived_shop import HOUR, START, Shop, contents, damage, restored
@@ -68,7 +68,7 @@ def test_markers_and_retention_count_elapsed_time(objects, shift):
         (marker,) = archiver.history.markers()
         hours.add(marker.rpartition("/")[0])
     assert ([*map(len, counts)], len(hours)) == ([1, 2, 3, 3, 3], 5)
-    (tip,) = Survey(objects).tips.values()
+    (tip,) = survey(objects).tips.values()
     assert tip.complete_until == shop.now + shift
 
 

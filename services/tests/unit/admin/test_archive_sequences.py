@@ -1,6 +1,7 @@
-"""Seeded sequences of sales, outages, damage, drills on the same prefix and restores.
+"""Seeded sequences of sales, outages, damage and restores.
 
-The model knows only what archivers have reported to their stores.
+The model knows only what archivers have reported to their stores. `test_archive_operators` has the
+sequences with several stores.
 """
 
 import logging
@@ -14,68 +15,44 @@ import pytest
 from emporium.admin.archive import source
 from emporium.admin.archive.archiver import MAINTENANCE_S
 from emporium.admin.archive.verify import verify_archive
-from emporium.admin.backup.object_store import Objects, StorageError
 from emporium.local.errors import LocalError
 from emporium.roles.catalog.replica import archive_feed
-from tests.support.in_memory.archived_shop import HOUR, START, Shop, contents, damage, restored
+from tests.support.in_memory.archived_shop import (
+    HOUR,
+    START,
+    Shop,
+    Target,
+    contents,
+    damage,
+    restored,
+)
 from tests.support.sampling import sampled
 
 SEEDS, STEPS = 12, 60
 LOG = logging.getLogger(__name__)
 
 
-class Target(Objects):
-    """Objects in memory. During an outage, requests fail before or after they take effect."""
-
-    url = "s3://bucket"
-
-    def __init__(self, rng):
-        self.data, self.rng, self.failure_rate = {}, rng, 0
-
-    def may_fail(self):
-        if self.failure_rate and self.rng.random() < self.failure_rate:
-            raise StorageError(self.url, "SlowDown")
-
-    def get(self, key):  # it runs in threads, whose order must not affect the seed
-        return self.data.get(key)
-
-    def create(self, key, data):
-        return key not in self.data and not self.put(key, data)
-
-    def put(self, key, data):
-        self.may_fail()
-        self.data[key] = data
-        self.may_fail()
-
-    def entries(self, prefix, after=""):
-        self.may_fail()
-        prefix = prefix and f"{prefix}/"
-        names = {key[len(prefix) :].split("/")[0] for key in self.data if key.startswith(prefix)}
-        return ((n, str(self.data.get(prefix + n))) for n in sorted(names) if n > after)
-
-    def delete(self, keys):
-        for key in list(keys):
-            self.may_fail()
-            self.data.pop(key, None)
-
-
 class World:
-    """Each running store has two archivers."""
+    """A store with two archivers, and its predecessors."""
 
     def __init__(self, seed, scratch, seen):
         self.rng, self.scratch, self.seen = random.Random(seed), scratch, seen
         self.target, self.now = Target(self.rng), START
-        self.shops, self.running = [], {}
+        self.shops, self.running, self.given_up = [], {}, set()
         self.start(None)
 
     def start(self, state):
         shop = Shop(f"{len(self.shops):02x}", self.now, state)
         self.shops.append(shop)
-        self.running[shop] = [shop.archiver(self.target), shop.archiver(self.target)]
+        self.running = {shop: [shop.archiver(self.target), shop.archiver(self.target)]}
+        if not self.running[shop][0].sync():
+            self.given_up.update(self.shops[:-1])
+            shop.resume_sales()
+            assert self.running[shop][0].sync()
 
     def step(self):
         weights = {self.sell: 8, self.outage: 3, self.damage: 3, self.maintain: 3}
-        weights |= {self.restart: 1, self.drill: 0.3, self.lose: 0.7, self.restore: 3}
+        weights |= {self.restart: 1, self.lose: 1, self.restore: 3}
         (action,) = self.rng.choices(list(weights), list(weights.values()))
         shop = self.rng.choice(list(self.running))
         shop.now = self.now = self.now + self.rng.choice([1, 1, 1000, 20_000, 20 * HOUR])
@@ -111,22 +88,18 @@ class World:
         assert all(each.passed for each in verify_archive(self.target, str, history=name))
         assert contents(self.restored(history=name)) == contents(shop.state)
 
-    def restart(self, _):
-        """Even a store that was believed lost."""
-        shop = self.rng.choice(self.shops)
+    def restart(self, shop):
         self.running[shop] = [shop.archiver(self.target), shop.archiver(self.target)]
 
-    def drill(self, shop):
-        until = self.rng.choice([0, self.rng.randint(START, self.now)])
-        self.start(self.restored(until=until, history=f"{shop.group[:16]}-1"))
-
     def lose(self, shop):
-        """Its successor starts empty if the restore fails."""
-        self.running.clear()
+        """Its successor starts empty if the restore fails, and then gives up the orders."""
         self.start(self.restore(shop))
 
     def restore(self, shop):
-        for shops, history in (([shop], f"{shop.group[:16]}-1"), (self.shops, "")):
+        for shops, history in (
+            ([shop], f"{shop.group[:16]}-1"),
+            (set(self.shops) - self.given_up, ""),
+        ):
             state = self.restored(history=history)
             for each in shops if state else ():
                 rows = max((report.after for report in each.reports), default=0)

@@ -7,9 +7,11 @@ import shlex
 from functools import partial
 from pathlib import Path
 
-from emporium.admin.archive.local_store import expect_current_data, find_missing
-from emporium.admin.archive.presence import has_lost_store
+from emporium.admin.archive.local_store import MissingChanges, expect_current_data
+from emporium.admin.archive.ownership import Action
 from emporium.admin.archive.restore import add_options
+from emporium.admin.archive.starting import await_turn
+from emporium.admin.archive.survey import Watch, survey
 from emporium.admin.backup import release_data, store_backup
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.unfinished import mark_if_empty, restoring, unmark
@@ -20,8 +22,7 @@ from emporium.cli.shared.options import Commands, folder_of
 from emporium.cli.shared.restoring import backup_from, place
 from emporium.cli.shared.restoring_pods import replace_data
 from emporium.core.ops.config.archive_target import is_url
-from emporium.core.storage.proofs_file import PROOFS
-from emporium.local.errors import CommandLineError
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
 
@@ -37,7 +38,7 @@ def register(commands: Commands) -> None:
         nargs="?",
         metavar="FILE",
         help="file written by `emporium backup`, or an archive's s3:// URL or directory (default:"
-        " if orders are missing, the store's own archive)",
+        " the store's own archive)",
     )
     add_options(parser)
     parser.add_argument(
@@ -64,11 +65,8 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     folder = folder_of(arguments)
     if arguments.file is None:
         arguments.file = archive_of(folder)
-        if not (arguments.file and _lacks_orders(arguments.file, folder, console)):
-            raise CommandLineError(
-                _NEEDS_SOURCE,
-                "it can be omitted only if orders are missing, and the last run had --archive",
-            )
+        if not arguments.file:
+            raise CommandLineError(_NEEDS_SOURCE, "it can be omitted if the last run had --archive")
     source = str(arguments.file)
     if arguments.if_exists:
         if os.path.isfile(source):  # noqa: PTH113 - it never raises
@@ -128,21 +126,20 @@ def _restore_release(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
-def _lacks_orders(archive: str, folder: StoreFolder, console: Console) -> bool:
-    if any(folder.root.glob(f"replicas/*/{PROOFS}")):
-        return True
-    return find_missing(archive, folder, console.line, console.line, console.progress) is not None
-
-
 def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
     """Whether `restore --if-exists` should restore the store. Raises LocalError."""
     with open_target(arguments.file, patient=True) as objects:
         if not mark_if_empty(folder):
-            warn = partial(console.line, style="yellow")
-            expect_current_data(objects.url, folder, console.line, warn, console.progress)
+            try:
+                expect_current_data(objects.url, folder)
+            except MissingChanges:
+                raise
+            except LocalError as error:
+                console.line(f"Warning: the data was not compared with the archive: {error}")
             console.line(f"Not restoring: {folder.root} already has a store.")
             return False
-        if has_lost_store(objects, console.line) or arguments.until or arguments.history:
+        _, verdict = await_turn(partial(survey, objects), None, Watch(), console.line)
+        if verdict.action is not Action.SELL or chooses_in_archive(arguments):
             return True
     if not unmark(folder):
         return True

@@ -19,8 +19,8 @@ def register(commands: Commands) -> None:
     parser = commands.add_parser(
         "resume-sales",
         description="Resume the sales of a store that has stopped because orders are missing. Their"
-        " stock and order numbers are used again. `emporium status` shows how to recover the"
-        " orders instead.",
+        " stock and order numbers are used again, and the store takes its archive from any other"
+        " owner. `emporium status` shows how to recover the orders instead.",
     )
     parser.add_argument("--yes", action="store_true", help="do not ask (default: ask)")
     add_routes(parser, "operator", url=ONE_URL)
@@ -30,24 +30,31 @@ def register(commands: Commands) -> None:
 def run(arguments: argparse.Namespace, console: Console) -> int:
     """Ask for confirmation, then tell the store to resume sales without the missing orders."""
     frontends = frontends_of(arguments)
-    sources = _sources(frontends, "POST" if arguments.yes else "GET")
-    if sources and not arguments.yes:
-        warning = (
-            f"the store lacks orders or changes of {sources}; it would sell their stock again, and"
-            " expire the holds that were confirmed only there"
-        )
-        require_yes(console, "resume-sales", warning)
-        sources = _sources(frontends, "POST")
-    if sources:
-        console.line(f"The store accepts writes again, without the later changes of {sources}.")
-        console.line(
-            "Nothing was deleted. Reconcile those orders if they are real, and then move their"
-            f" history or journal away: {PROCEDURE}."
-        )
-    else:
+    if not (sources := _sources(frontends, "GET")):
         text = "No missing orders stop this store, so nothing was changed. See `emporium status`."
         console.line(advice.complete(text))
+        return 0
+    warning = (
+        f"the store may lack orders or changes of {sources}{_count(frontends)}; it would sell their"
+        " stock again, and expire the holds that were confirmed only there"
+    )
+    if arguments.yes:
+        console.line(f"Warning: {warning}.", "yellow")
+    else:
+        require_yes(console, "resume-sales", warning)
+    _sources(frontends, "POST")
+    console.line(f"The store accepts writes again, without the later changes of {sources}.")
+    console.line(f"Nothing was deleted. Reconcile those orders if they are real: {PROCEDURE}.")
     return 0
+
+
+def _count(frontends: Frontends) -> str:
+    """What the archiver has found missing, in parentheses; empty without such a report."""
+    for _, response in frontends.responses_to("GET", "/v1/cluster", []):
+        for replica in response.body.get("replicas", ()):
+            if replica.get("leading") and (problem := replica.get("archive_problem")):
+                return f" ({problem})"
+    return ""
 
 
 def _sources(frontends: Frontends, method: str) -> str:
@@ -56,6 +63,6 @@ def _sources(frontends: Frontends, method: str) -> str:
     problems: list[str] = []
     for name, response in frontends.responses_to(method, "/v1/cluster/resume-sales", problems):
         if "sources" in response.body:
-            return " and ".join(map(source_text, response.body["sources"]))
+            return " and ".join(dict.fromkeys(map(source_text, response.body["sources"])))
         raise LocalError(f"{name}: {responses.describe(response)}", "check --url and --token-file")
     raise LocalError("; ".join(problems), "see `emporium status`; the command is safe to repeat")

@@ -5,13 +5,13 @@ import contextlib
 import shlex
 import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
-from emporium.admin.archive.local_store import check_restored, place_end
+from emporium.admin.archive.archiver import Archiver
+from emporium.admin.archive.local_store import archiving
 from emporium.admin.inspect.replay import has_sales
 from emporium.admin.local_store.description import store_in
-from emporium.cli.shared import archive
-from emporium.cli.shared.archive import archive_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.item_files import add_item_options
 from emporium.cli.shared.option_groups import COURSE, SHORT_USAGE
@@ -19,7 +19,7 @@ from emporium.cli.shared.options import Commands, add_data, folder_of
 from emporium.cli.shared.stopping import DATA_STAYS, stop_processes
 from emporium.cli.status import health as status_health
 from emporium.cli.status import table
-from emporium.cli.up.archive_target import confirm_target, restore_lost_store
+from emporium.cli.up.archive_target import ArchiveCheck
 from emporium.cli.up.arguments import (
     RequestedStore,
     create_missing_table,
@@ -30,6 +30,7 @@ from emporium.cli.up.lossy_output import lossy_output
 from emporium.cli.up.settings import add_setting_options, record_settings
 from emporium.cli.up.supervisor import Supervisor
 from emporium.contracts.edition import SHOP
+from emporium.core.contracts.messages.missing_orders import OWNER
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.config.arguments import whole_number
 from emporium.core.ops.config.settings import SETTINGS, Address
@@ -44,7 +45,7 @@ from emporium.local.folder import StoreFolder
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
-from emporium.local.readiness import get_json, lacks_orders, wait_until_answers
+from emporium.local.readiness import POLL_S, get_json, missing_orders, wait_until_answers
 
 READY_S = 60.0
 
@@ -126,11 +127,10 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     folder = folder_of(arguments)
     if arguments.renewed:
         return _take_over(folder, console)
-    restore_lost_store(arguments, folder, console)
+    check = ArchiveCheck(arguments, folder, console)
+    check.restore_lost_store()
     requested = requested_store(arguments, folder)
-    confirm_target(arguments, requested, folder, console)
-    if target := dict(requested.plan.settings).get("ARCHIVE"):
-        check_restored(target, folder, is_new_target=target != archive_of(folder))
+    check.await_former_owner(requested)
     launcher = Launcher(folder, requested.plan)
     with (
         contextlib.ExitStack() as output,
@@ -139,7 +139,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
     ):
         launcher.prepare(restart=arguments.restart)
         server = ControlServer(Control(launcher), folder.token())
-        with _until_stopped(launcher, console, server) as archiving:
+        with _until_stopped(launcher, console, server) as stack:
             folder.archive_result_file.unlink(missing_ok=True)
             launcher.record_setting("SUPERVISOR", server.address)
             server.start()
@@ -150,10 +150,11 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
-            if target:
-                place_end(target, folder, lambda line: console.line(line, "yellow"))
-            _start(launcher, console, requested)
-            archiving.enter_context(archive.while_up(launcher, requested.design, console))
+            check.place_proofs(requested)
+            started, absent = _start(launcher, console, requested)
+            archiver = archiving(launcher, requested.design, console.line, check.watch)
+            _await_claim(launcher, stack.enter_context(archiver))
+            _announce(launcher, console, started, absent)
             _supervise(launcher, console, server.control)
     return 0
 
@@ -167,12 +168,12 @@ def _take_over(folder: StoreFolder, console: Console) -> int:
     with (
         stop_signals_interrupt(),
         lossy_output(console),
-        _until_stopped(launcher, console, server) as archiving,
+        _until_stopped(launcher, console, server) as stack,
     ):
         renewal.accept_stop_signals()
         server.start()
         console.line(f"`emporium up` now runs release {VERSION}.", "green")
-        archiving.enter_context(archive.while_up(launcher, design, console))
+        stack.enter_context(archiving(launcher, design, console.line, None))
         _supervise(launcher, console, server.control)
     return 0
 
@@ -182,9 +183,9 @@ def _until_stopped(
     launcher: Launcher, console: Console, server: ControlServer
 ) -> Iterator[contextlib.ExitStack]:
     """Stop the store after the block, which an interrupt ends. Yields a stack for the archiver."""
-    ending, archiving = ".", contextlib.ExitStack()
+    ending, stack = ".", contextlib.ExitStack()
     try:
-        yield archiving
+        yield stack
     except KeyboardInterrupt:
         ending = DATA_STAYS
         console.line()
@@ -193,7 +194,7 @@ def _until_stopped(
         server.stop()
         # Wait for the archiver to finish. A second Ctrl-C skips this wait.
         with contextlib.suppress(KeyboardInterrupt):
-            archiving.close()
+            stack.close()
         stop_processes(launcher, console, ending)
 
 
@@ -208,19 +209,35 @@ def _supervise(launcher: Launcher, console: Console, control: Control) -> None:
     ).watch()
 
 
-def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> None:
+def _start(
+    launcher: Launcher, console: Console, requested: RequestedStore
+) -> tuple[float, dict[str, str]]:
+    """Start the processes. Returns the time at which that began, and the absent replicas."""
     started = time.monotonic()
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
     launcher.start_all(fork=True)
-
-    def waiting(reason: str) -> None:
-        console.line(f"  waiting: {reason}", "dim")
-
-    reopening = requested.existing is not None
+    reopening, waiting = requested.existing is not None, partial(_waiting, console)
     absent = wait_until_answers(launcher, READY_S, waiting, reopening=reopening)
     create_missing_table(requested)
-    if lacks_orders(launcher):
+    return started, absent
+
+
+def _waiting(console: Console, reason: str) -> None:
+    console.line(f"  waiting: {reason}", "dim")
+
+
+def _await_claim(launcher: Launcher, archiver: Archiver | None) -> None:
+    """Wait until the archiver has either claimed the archive or reported why it cannot."""
+    until = time.monotonic() + READY_S
+    while archiver and missing_orders(launcher) == OWNER and not archiver.problem:
+        if time.monotonic() > until:
+            return
+        time.sleep(POLL_S)
+
+
+def _announce(launcher: Launcher, console: Console, started: float, absent: dict[str, str]) -> None:
+    if missing_orders(launcher):
         console.line("The store has started, but serves only reads.", "red")
         reports = table.read_reports(launcher)
         problems = status_health.assess(reports, launcher.folder.command).problems
@@ -228,7 +245,7 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
             console.line(f"  - {each.severity}: {each.text}")
             console.line(f"    {each.remedy}", "bold")
         return
-    unsettled = wait_for_preferred_leaders(launcher, absent, waiting)
+    unsettled = wait_for_preferred_leaders(launcher, absent, partial(_waiting, console))
     console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
     if unsettled:
         console.line(f"{unsettled}; see {launcher.folder.command('status')}.", "yellow")

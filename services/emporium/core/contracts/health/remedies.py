@@ -9,15 +9,13 @@ from typing import Final
 
 from emporium.core.contracts.health.absence import Absence
 from emporium.core.contracts.health.commands import FORCE_NEW
-from emporium.core.contracts.health.missing_changes import TWO_CAUSES, restore_note, two_ways
+from emporium.core.contracts.health.missing_changes import OTHER_OWNER, two_ways
 from emporium.core.contracts.health.processes import Process, source_of_missing_orders
 from emporium.core.contracts.health.store_health import HealthProblem
-from emporium.core.contracts.messages.archive import ROLLED_BACK
 from emporium.core.contracts.messages.missing_orders import (
+    OWNER,
     PROCEDURE,
-    history_option,
-    is_history,
-    source_text,
+    is_archive,
 )
 from emporium.core.contracts.messages.replica_gauges import COPYING_LEDGER
 from emporium.core.contracts.roles import GROUPS
@@ -29,13 +27,14 @@ def _manual(section: str, page: str = "recovery") -> str:
 
 _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'scaling')}."
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
-_RECONCILE: Final = (
-    f"Delete nothing. {TWO_CAUSES} If they are real, keep buyers away, restore that history to a"
-    " new directory, and reconcile its orders. If they are tests, stop any clone. In both cases,"
-    f" then move that history out of the archive: {PROCEDURE}."
+_CLAIM: Final = (
+    "Check that an archiver runs and can write to its target. It claims the archive 20 s after the"
+    f" former owner's last write. If that store still runs, {OTHER_OWNER}. To take the archive from"
+    f" it instead, use resume-sales: {PROCEDURE}."
 )
 _OF_MISSING_ORDERS: Final = (
     "missing_orders",
+    "archive",
     "cannot_sell",
     "conflicting_history",
     "ledger_mismatch",
@@ -55,8 +54,8 @@ _FIXED: Final = {
     "replica_without_vote": _MATCH_VOTERS,
     "reload_failed": "Correct the file before the process restarts. Its log has the cause.",
     "archive": (
-        "Check that an archiver runs, and that it can read and write its target. For another"
-        f" store's history, see {_manual('Problems', 'archive')}."
+        "Check that an archiver runs, and that it can read and write its target; see"
+        f" {_manual('Problems', 'archive')}."
     ),
     "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
     "overfull": (
@@ -93,11 +92,8 @@ class Remedies:
 
     def of(self, problem: HealthProblem) -> str:
         """The remedy for a problem; empty for a kind that this release does not know."""
-        is_archived = problem.kind == "archive" and ROLLED_BACK in problem.text
-        if self._source and (is_archived or problem.kind in _OF_MISSING_ORDERS):
-            return self._recover_orders()
-        if is_archived:
-            return self._match_ledger() if "ledger_mismatch" in self._kinds else _RECONCILE
+        if self._source and problem.kind in _OF_MISSING_ORDERS:
+            return _CLAIM if self._source == OWNER else self._recover_orders()
         return self._of_kind(problem)
 
     def _of_kind(self, problem: HealthProblem) -> str:
@@ -132,7 +128,7 @@ class Remedies:
     def _recover_orders(self) -> str:
         """The advice to recover missing orders. It uses the replica or archived history with the
         most ledger rows, because the recovered group ignores all other sources."""
-        if not is_history(self._source):
+        if not is_archive(self._source):
             steps = self._force_new("catalog")
             more = "For details, or to sell without the orders (resume-sales),"
         else:
@@ -142,24 +138,18 @@ class Remedies:
         return f"{steps} {more} {PROCEDURE}."
 
     def _restore_or_resume(self) -> str:
+        by_hand = "keep every volume, and restore the store from its archive"
         if any(each.down for group in self._groups.values() for each in group):
-            lost = two_ways(self._source, self._restore_by_hand(), "use resume-sales")
             return (
-                f"A stopped replica may have more orders than the archive. {self._start_all()}"
-                f" If its disk is lost, decide on the archive's changes. {lost}"
+                f"A stopped replica may have more orders than the archive. {self._start_all()} If"
+                " its disk is lost, decide on the archive's changes."
+                f" {two_ways(by_hand, 'use resume-sales')}"
             )
         if not self._local:
             resume = "run `emporium resume-sales` with the --url of a frontend"
-            ways = two_ways(self._source, self._restore_by_hand(), resume)
-            return f"{ways} The archiver's log lists the changes."
-        restore = (
-            f"run `emporium down`, then `emporium restore{history_option(self._source)}`"
-            f" ({restore_note(self._source)}), then `emporium up`"
-        )
-        return two_ways(self._source, restore, "run `emporium resume-sales`")
-
-    def _restore_by_hand(self) -> str:
-        return f"keep every volume, and restore the store from {source_text(self._source)}"
+            return f"{two_ways(by_hand, resume)} The archiver's log lists the changes."
+        restore = "run `emporium down`, then `emporium restore`, then `emporium up`"
+        return two_ways(restore, "run `emporium resume-sales`")
 
     def _resume_sales(self, reason: str) -> str:
         if self._leaderless:

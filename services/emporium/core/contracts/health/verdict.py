@@ -14,7 +14,7 @@ from emporium.core.contracts.health.processes import Process, source_of_missing_
 from emporium.core.contracts.health.remedies import Remedies
 from emporium.core.contracts.health.store_health import HealthProblem, mismatch_reason
 from emporium.core.contracts.messages.archive import LATE_S
-from emporium.core.contracts.messages.missing_orders import source_text
+from emporium.core.contracts.messages.missing_orders import OWNER, source_text
 from emporium.core.contracts.roles import GROUPS
 
 MAX_CLOCK_OFFSET_S: Final = 10
@@ -48,7 +48,7 @@ def diagnose(
     absent = {p.name: absent[p.name] for p in processes if absent and p.down and p.name in absent}
     reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
     found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
-    if source := source_of_missing_orders(processes):
+    if (source := source_of_missing_orders(processes)) and source != OWNER:
         text = f"the store lacks committed changes of {source_text(source)}"
         found.append(_problem("missing_orders", text, "catalog"))
     led = {each.role for each in processes if each.leading}
@@ -92,7 +92,9 @@ def _outages(processes: Sequence[Process]) -> Iterator[str]:
         if all(each.role != role for each in candidates):
             yield f"the {role} group has no leader"
     yield from (mismatch_reason(each.name) for each in candidates if each.ledger_mismatch)
-    if source_of_missing_orders(processes):
+    if (source := source_of_missing_orders(processes)) == OWNER:
+        yield "it does not own its archive"
+    elif source:
         yield "committed orders or changes are missing"
     frontends = {each.state for each in processes if each.role == "frontend"}
     if frontends and frontends <= {"dead", "paused"}:

@@ -4,13 +4,12 @@ from typing import Final
 
 from msgspec import Struct
 
+from emporium.core.replication.snapshots.proofs import RowProof
+
 ROWS_PATH: Final = "/internal/ledger-rows"
 LATE_S: Final = 5
 """An archive is expected to have every row within this time."""
 MAX_PROBLEM: Final = 200
-ROLLED_BACK: Final = "the store may be missing orders"
-"""The prefix of the archive problem that reports a rollback, which has its own remedy. Other
-processes recognize the problem by this text, which must therefore never change."""
 _LEVEL: Final = "-level-"
 
 
@@ -56,8 +55,7 @@ class ReadRows(Struct, frozen=True):
     verified: int = 0
     failures: int = 0  # this archiver's failures since its start, including repaired objects
     counted: int = 0  # how many of `failures` the archiver has already reported to a leader
-    # An encoded `RowProof`: the number and hash of an archived row, from which the leader can
-    # detect that it has lost rows.
+    # An encoded `RowProof`, with which the archiver stops the store's sales or lifts a fence.
     proof: str = ""
 
 
@@ -78,6 +76,7 @@ class RowPage(Struct, frozen=True):
     silent_ms: int = 0
     clock_shift: int = 0
     reset_row: int = 0  # the row of the newest clock reset
+    proofs: tuple[RowProof, ...] = ()  # those that the leader keeps
 
     @property
     def log_time(self) -> int:

@@ -18,8 +18,8 @@ ORDERS_MISSING: Final = Unavailable(
 """The response to every write while orders are missing. Other processes recognize it by its text,
 which must therefore never change."""
 ARCHIVE: Final = "archive"
-"""The source name that means the archive as a whole. It is used when no single archived history is
-known to have all changes."""
+OWNER: Final = "archive-owner"
+"""The source of a proof that names no row. It stops a store that has not claimed its archive."""
 PROCEDURE: Final = 'see "Missing orders" in docs/operating/recovery.md'
 
 
@@ -35,26 +35,18 @@ class AbandonedSources(Record, frozen=True):
     sources: tuple[str, ...]
 
 
-def is_history(source: str) -> bool:
-    """Whether the source of a proof is a history in the archive."""
+def is_archive(source: str) -> bool:
+    """Whether the source of a proof is the archive. Earlier releases named its history."""
     return bool(source) and not source.startswith(GROUPS)
 
 
 def best_source(proofs: Iterable[RowProof]) -> str:
     """The source with the most rows, or an empty string. A replica wins a tie, because it also has
     the idempotency keys of rejected orders, which the archive lacks."""
-    ranked = sorted(proofs, key=lambda each: (-each.row, is_history(each.source), each.source))
+    ranked = sorted(proofs, key=lambda each: (-each.row, is_archive(each.source), each.source))
     return ranked[0].source if ranked else ""
-
-
-def history_option(source: str) -> str:
-    """The `--history` option that makes `emporium restore` use this source. It is empty for
-    `ARCHIVE`, and `restore` then lists the conflicting histories."""
-    return "" if source == ARCHIVE else f" --history {source}"
 
 
 def source_text(source: str) -> str:
     """The source of a proof, as a phrase for messages."""
-    if source == ARCHIVE:
-        return "its archive"
-    return f"history {source} of the archive" if is_history(source) else source
+    return "its archive" if is_archive(source) else source

@@ -15,7 +15,9 @@ from typing import Any, Final
 
 import psutil
 
+from emporium.admin.archive import claims
 from emporium.admin.archive.layout import History
+from emporium.admin.archive.survey import MOUNTED
 from emporium.admin.backup.object_store import open_target
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.cpu_time import tree_ms
@@ -55,12 +57,13 @@ def measure(progress: Progress, *, quick: bool, target: str = "") -> Iterator[Sc
 @contextlib.contextmanager
 def _temporary(target: str) -> Iterator[str]:
     with open_target(f"{target.rstrip('/')}/bench-{secrets.token_hex(4)}", patient=True) as objects:
-        History.all(objects)  # fails early for an unusable target
+        objects.put(MOUNTED, b"")
         try:
             yield objects.url
         finally:
             for history in History.all(objects):
                 history.delete()
+            objects.delete([MOUNTED, claims.key_of(1)])
 
 
 @contextlib.contextmanager

@@ -13,6 +13,7 @@ from emporium.core.contracts.rules.limits import LINEARIZABLE
 from emporium.core.node.node import Context
 from emporium.core.node.pending_requests import HeldReply, ReadState, Steps, not_leader, unread
 from emporium.core.replication.effects import READY, LevelRequest, Request
+from emporium.roles.catalog.replica.sales_stop import proofs_of
 from emporium.roles.catalog.state_machine import CatalogState
 
 PAGE_ROWS: Final = 2_048
@@ -84,7 +85,8 @@ class ArchiveFeed:
             self._record(query, context.now)
         page = page_of(self._state, query, context.group, context.clock, self._store)
         silent_ms = int(context.now - self._succeeded_at)
-        return HeldReply(replace(page, silent_ms=silent_ms), context.applied)
+        proofs = proofs_of(context).known
+        return HeldReply(replace(page, silent_ms=silent_ms, proofs=proofs), context.applied)
 
     def _record(self, report: ReadRows, now: float) -> None:
         # A failing archiver must not lower the number of archived rows, because another archiver

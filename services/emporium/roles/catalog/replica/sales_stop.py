@@ -2,7 +2,8 @@
 
 This happens if the catalog has lost committed data. A proof (`RowProof`) has the number and hash of
 a committed row, and comes from a halted replica or from the archive. An operator can *abandon* the
-missing rows with `resume-sales`, and the store then sells without them.
+missing rows with `resume-sales`, and the store then sells without them. Proofs also stop a store
+that does not own its archive (PROTOCOL 1.20).
 
 The order leader reports its last ledger row when it registers with the catalog leader. Writes also
 stop if the catalog's ledger lacks that row. That evidence is not stored, because the order leader
@@ -23,6 +24,7 @@ from emporium.core.contracts.messages.catalog_requests import (
 from emporium.core.contracts.messages.failures import Overloaded, Unavailable
 from emporium.core.contracts.messages.missing_orders import (
     ORDERS_MISSING,
+    OWNER,
     AbandonedSources,
     best_source,
     source_text,
@@ -58,8 +60,8 @@ _NEEDS_RECOVERY: Final = Unavailable(
 class SalesStop:
     """Blocks writes by setting `pending.rejection`. All proposals pass through `pending`."""
 
-    def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
-        self._state, self._pending = state, pending
+    def __init__(self, state: CatalogState, pending: PendingRequests, *, has_archive: bool) -> None:
+        self._state, self._pending, self._has_archive = state, pending, has_archive
         self._missing: list[RowProof] = []
         self._checking = False
         self._order_group = ""  # the id of the order group that has registered with this leader
@@ -70,18 +72,18 @@ class SalesStop:
         this runs before anything is proposed."""
         if not context.leading:
             self._order_group, self._order_rows = "", 0
-        proofs = _proofs_of(context)
+        proofs = proofs_of(context)
         if not (proofs.known or self._pending.rejection or self._order_rows):
             return
         outstanding = self._outstanding(context)
         missing = [each for each in outstanding if each.state == MISSING]
         for each in missing:
-            if each not in self._missing:
+            if each not in self._missing and each.source != OWNER:
                 context.report("orders_missing", f"{source_text(each.source)} has row {each.row}")
         self._missing = missing
-        if missing or self._order_rows:
+        if any(each.group for each in missing) or self._order_rows:
             self._pending.rejection = ORDERS_MISSING
-        else:  # until `_check` has examined the proofs, writes get a retryable error
+        else:  # before `_check`, and before a new group's claim, writes get a retryable error
             self._pending.rejection = Overloaded() if outstanding else None
         if outstanding != missing and context.leading and not self._checking:
             self._pending.run(context, self._check(context, outstanding), context.now + _CHECK_MS)
@@ -103,14 +105,16 @@ class SalesStop:
 
     def take_proof(self, context: Context, request: Request) -> HeldReply:
         """Record a received `RowProof`, unless an operator has abandoned its row. The response
-        tells the sender which is the case."""
-        proof: RowProof = replace(request.payload, state=UNCHECKED)
-        proofs = _proofs_of(context)
+        tells the sender which is the case. An archiver may abandon only the proofs of OWNER."""
+        proof: RowProof = request.payload
+        if (proof.source, proof.state) != (OWNER, ABANDONED):
+            proof = replace(proof, state=UNCHECKED)
+        proofs = proofs_of(context)
         if proofs.is_abandoned(proof):
             return HeldReply(replace(proof, state=ABANDONED))
         # A proof from the registered order group counts as a proof for this catalog group, because
         # the order group records only rows that the catalog has committed.
-        is_order_replica = proof.group == self._order_group
+        is_order_replica = proof.group and proof.group == self._order_group
         proofs.merge([replace(proof, group=context.group) if is_order_replica else proof])
         self.tick(context)
         return HeldReply(proof)
@@ -124,9 +128,10 @@ class SalesStop:
             return not_leader(context)
         if self._order_rows:
             return HeldReply(_NEEDS_RECOVERY)
-        sources = tuple(sorted({each.source for each in self._missing}))
+        missing = [each for each in self._missing if each.group]  # a new group awaits its claim
+        sources = tuple(sorted({each.source for each in missing}))
         if sources and not request.payload.dry_run:
-            _proofs_of(context).merge(replace(each, state=ABANDONED) for each in self._missing)
+            proofs_of(context).merge(replace(each, state=ABANDONED) for each in missing)
             context.report("sales_resumed", f"without the rows of {', '.join(sources)}")
             self.tick(context)
         return HeldReply(AbandonedSources(sources))
@@ -140,24 +145,29 @@ class SalesStop:
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == READY:
             lacking = [each for each in received if not self._is_obsolete(context.group, each)]
-            _proofs_of(context).merge(replace(each, state=MISSING) for each in lacking)
+            proofs_of(context).merge(replace(each, state=MISSING) for each in lacking)
             self.tick(context)
         self._checking = False
 
     def _outstanding(self, context: Context) -> list[RowProof]:
         if not context.group:
             return []
-        proofs = _proofs_of(context)
+        proofs = proofs_of(context)
         proofs.discard(partial(self._is_obsolete, context.group))
         return proofs.outstanding()
 
     def _is_obsolete(self, group: str, proof: RowProof) -> bool:
         """Whether a proof can be discarded: it belongs to another group, as after a restore or
-        `force-new`, or the ledger has its row and it was not abandoned."""
-        if not (proof.group and group.startswith(proof.group)):
+        `force-new`, or the ledger has its row and it was not abandoned. A proof without a group
+        applies until this group writes its first row."""
+        if not proof.group:
+            ledger = self._state.ledger
+            return not self._has_archive or ledger.length > ledger.visible(0)
+        if not group.startswith(proof.group) or (proof.source == OWNER and not self._has_archive):
             return True
         return proof.state != ABANDONED and self._state.ledger.holds(proof.row, proof.chain)
 
 
-def _proofs_of(context: Context) -> Proofs:
+def proofs_of(context: Context) -> Proofs:
+    """The proofs that a replica keeps."""
     return context.proofs if isinstance(context, HasProofs) else Proofs()

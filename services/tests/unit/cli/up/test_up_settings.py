@@ -1,14 +1,14 @@
 """What `up` remembers, reports and refuses from one run to the next. No process is started."""
 
 import io
-import json
+import re
 import shutil
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 
-from emporium.admin.archive import presence
+from emporium.admin.archive import source, starting, survey
 from emporium.admin.backup import store_backup
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.store_backup import portable_settings
@@ -20,7 +20,9 @@ from emporium.local.event_file import add_event
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.modes import recorded
-from tests.support.in_memory.archived_shop import Shop
+from emporium.roles.catalog.replica import archive_feed
+from tests.support.archives import new_archive
+from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.old_data import unpack
 from tests.support.sampling import sampled
 
@@ -222,7 +224,15 @@ def test_a_port_must_leave_room_for_all_processes(up, data, tmp_path):
 def test_a_backup_carries_only_chosen_settings_that_hold_on_any_machine(up, data, tmp_path):
     """The edition's cache size is not a choice."""
     (config := tmp_path / "config").write_text(CONFIG)
-    local = ("--config", config, "--archive", tmp_path / "archive", "--https-offset", 5, "--faults")
+    local = (
+        "--config",
+        config,
+        "--archive",
+        new_archive(tmp_path / "archive"),
+        "--https-offset",
+        5,
+        "--faults",
+    )
     up("--edition", "stocks", "--acknowledge", "recorded", *local)
     assert portable_settings(StoreFolder(data)) == {"ORDER_ACKNOWLEDGE": "recorded"}
 
@@ -237,7 +247,7 @@ def test_journals_from_kubernetes_start_no_store(up, data):
 @pytest.fixture
 def target(up, tmp_path):
     """The archive of the store in `data`."""
-    return up("--archive", tmp_path / "archive").archive
+    return up("--archive", new_archive(tmp_path / "archive")).archive
 
 
 @pytest.fixture
@@ -252,15 +262,12 @@ def reply(monkeypatch):
     return type_line
 
 
-def test_a_copy_never_inherits_the_target(up, data, target, monkeypatch):
-    """Nor does it take the target from a boot script, even after it has run."""
+def test_a_copy_never_inherits_the_target(up, data, target):
+    """Its original is still there."""
     copy = shutil.copytree(data, data.with_name("copy"))
     assert "--archive" in up(root=copy, code=2).text
     up("--archive", "", root=copy)
     assert up(root=copy).archive == ""
-    up("--archive", target, root=copy, code=2)
-    monkeypatch.setenv("EMPORIUM_ARCHIVE", target)
-    up(root=copy, code=2)
     assert up().archive == target
 
 
@@ -273,50 +280,24 @@ def test_a_copy_cannot_repeat_the_command_line_of_its_original(up, data, target,
     assert up(root=copy).archive == f"{target}-drill"
 
 
-def test_a_renamed_directory_keeps_archiving(up, data, target):
-    """A copy that takes its old path does not."""
-    moved = data.rename(data.with_name("moved"))
-    shutil.copytree(moved, data)
-    assert up(root=moved).archive == target
-    up(code=2)
-
-
-def test_a_move_to_another_file_system_is_confirmed_once(up, data, target, reply):
-    """It cannot be told from a clone, whose boot script has the same option."""
+def test_a_moved_directory_starts_unattended(up, data, target):
+    """It has another inode, as on another file system."""
     moved = shutil.copytree(data, data.with_name("moved"))
     shutil.rmtree(data)
-    up("--archive", target, root=moved, code=2)
-    reply("no")
-    up("--archive", target, root=moved, code=2)
-    reply("yes")
-    up("--archive", target, root=moved)
-    assert up("--archive", target, root=moved).archive == target
+    assert up(root=moved).archive == target
 
 
-@pytest.mark.parametrize(("changed", "code"), [("device", 0), ("device path", 2), ("machine", 2)])
-@pytest.mark.usefixtures("target")
-def test_a_reboot_is_told_from_a_snapshot(up, data, changed, code):
-    """Both keep the inode, but a snapshot is mounted at another path or on another machine."""
-    last_run = read_json(data / "settings.json")["last_run"]
-    last_run["place"] |= dict.fromkeys(changed.split(), "other")
-    edit(data / "settings.json", last_run=last_run)
-    up(code=code)
-
-
-def test_a_copy_from_an_earlier_release_is_recognized(up, data, target):
-    """The original keeps archiving without a question."""
-    write_json(data / "settings.json", {"ARCHIVE": target})
-    copy = shutil.copytree(data, data.with_name("copy"))
-    event = json.loads((data / "events").read_text())
-    (copy / "events").write_text(json.dumps(event | {"at": event["at"] - 60_000}) + "\n")
-    up(root=copy, code=2)
+def test_a_store_with_data_needs_consent_only_for_a_new_directory(up, target, tmp_path):
+    """Its own archive is merely unreachable."""
+    up("--archive", tmp_path / "other", code=1)
+    shutil.rmtree(target)
     assert up().archive == target
 
 
 @pytest.fixture
 def lost(tmp_path, monkeypatch):
     """The archive of a lost store with three ledger rows. Watching it takes no time."""
-    monkeypatch.setattr(presence, "sleep", lambda _: None)
+    monkeypatch.setattr(survey, "QUIET_S", 0)
     with open_target(str(tmp_path / "archive")) as objects:
         Shop().sell_and_archive(objects, 2)
     return objects.url
@@ -351,23 +332,56 @@ def test_another_disk_does_not_prove_that_the_archive_is_new(up, tmp_path, place
     """Not even if it has the data directory. A script gets the remedy, which works."""
     (tmp_path / "media/OTHER").mkdir(parents=True)
     archive, root = tmp_path / "media/BACKUP", tmp_path / place
-    assert f"BACKUP/{presence.MOUNTED}" in up("--archive", archive, root=root, code=1).text
+    assert f"BACKUP/{survey.MOUNTED}" in up("--archive", archive, root=root, code=1).text
     assert not archive.exists() and not root.exists()
     archive.mkdir()
-    (archive / presence.MOUNTED).touch()
+    (archive / survey.MOUNTED).touch()
     up("--archive", archive, root=root)
 
 
-@pytest.mark.parametrize("is_mount", [False, True])
-def test_a_mistyped_archive_starts_no_store(up, data, tmp_path, monkeypatch, is_mount):
-    """The first one needs no question, beside the data or at the top of a mounted disk."""
-    disk = tmp_path / ("disk" * is_mount)
-    disk.mkdir(exist_ok=True)
-    monkeypatch.setattr("pathlib.Path.is_mount", lambda path: is_mount and path == disk)
-    up("--archive", disk / "shop")
-    shutil.rmtree(data)
-    up("--archive", disk / "shpo", code=1)
-    assert not (disk / "shpo").exists()
+def test_a_new_archive_beside_the_data_needs_consent_too(up, data):
+    """Their common volume may not be mounted."""
+    up("--archive", data.with_name("archive"), code=1)
+    assert not list(data.parent.iterdir())
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_no_store_starts_beside_a_running_owner(up, data, tmp_path, run, monkeypatch, is_restored):
+    """Its data directory is empty, or has every archived order."""
+    shop = Shop()
+    with open_target(str(tmp_path / "archive")) as objects:
+        archiver = shop.sell_and_archive(objects)
+
+        def idle(seconds):
+            shop.now += 1000 * seconds
+            archiver.sync()
+
+        monkeypatch.setattr(starting, "sleep", idle)
+        if is_restored:
+            run("restore", objects.url, "--data", data)
+        up("--archive", objects.url, code=1)
+        assert archiver.sync() and shop.sells
+
+
+def test_the_copy_of_an_interrupted_restore_is_removed(up, data):
+    """It has the whole ledger."""
+    up()
+    (data / ".pulled-1").mkdir()
+    (data / ".pulled-1/rows.sqlite").touch()
+    up()
+    assert not list(data.glob(".pulled-*"))
+
+
+def test_the_advice_for_an_incomplete_history_works(up, data, lost, run, monkeypatch):
+    """The restored store was lost again during its first copy."""
+    monkeypatch.setattr(source, "OBJECT_CHARACTERS", 1)
+    monkeypatch.setattr(archive_feed, "PAGE_ROWS", 1)
+    with open_target(lost) as objects:
+        assert not Shop("b", START + HOUR, restored(objects, data.parent)).archiver(objects).copy()
+    advice = re.search(r"`emporium restore (\S+) --history ID", up("--archive", lost, code=1).text)
+    run("restore", f"{data.parent}{advice[1]}", f"--history={'a' * 16}-1", "--data", data)
+    up("--archive", lost)
+    assert restored_rows(data) == 3
 
 
 @pytest.mark.parametrize("below", ["", "shop", "shops/gala"])
@@ -390,7 +404,7 @@ def test_an_archive_that_is_mounted_during_the_question_is_restored(up, data, lo
     assert restored_rows(data) == 3
 
 
-@pytest.mark.parametrize("trace", ["store.json", "formed", "archive-target", "restoring"])
+@pytest.mark.parametrize("trace", ["store.json", "formed", "restoring"])
 def test_a_directory_that_had_a_store_gets_no_new_archive(up, data, tmp_path, reply, trace):
     """Not beside it, and not at a terminal."""
     data.mkdir()

@@ -18,8 +18,8 @@ from emporium.cli.status import table
 from emporium.client.http_client import Client
 from emporium.core.contracts.health.absence import Absence
 from emporium.core.contracts.health.kinds import SEVERITY
-from emporium.core.contracts.messages.archive import ROLLED_BACK
 from emporium.core.contracts.messages.bugs import EntryFailed
+from emporium.core.contracts.messages.missing_orders import OWNER
 from emporium.core.net import absences
 from emporium.core.net.frames import Peer
 from emporium.core.node import gauges
@@ -217,11 +217,11 @@ def test_status_advises_fixing_a_clock_offset_or_disconnected_leaders_before_sta
     assert ["`emporium start" in each["remedy"] for each in store.status()[1]] == [False, True]
 
 
-@pytest.mark.parametrize("changes", [{"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}}])
-def test_the_remedy_for_a_rolled_back_store_refers_to_the_recovery_guide(store):
-    """The usual remedy cannot help, because the archiver works."""
+@pytest.mark.parametrize("changes", [{"catalog-0": ARCHIVE | {"missing_orders": OWNER}}])
+def test_a_store_without_the_claim_cannot_sell_but_lacks_no_orders(store):
+    """A restore would not help."""
     code, (problem,) = store.status()
-    assert code == 1 and "recovery.md" in problem["remedy"]
+    assert code == 1 and problem["kind"] == "cannot_sell" and "restore" not in problem["remedy"]
 
 
 @pytest.mark.parametrize(
@@ -230,7 +230,6 @@ def test_the_remedy_for_a_rolled_back_store_refers_to_the_recovery_guide(store):
         {"catalog-0": STOPPED},
         {"catalog-0": STOPPED, "order-2": DEAD},
         {"catalog-0": {"missing_orders": "archive"}},
-        {"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}},
     ],
 )
 def test_the_missing_orders_problem_mentions_a_cloned_store_and_does_not_claim_a_rollback(store):
@@ -273,7 +272,7 @@ def catalog(*statuses):
 
 
 NEW_CATALOG = ["down", "group force-new catalog", "up"]
-RESTORE = ["down", f"restore --history {HISTORY}", "up", "resume-sales"]
+RESTORE = ["down", "restore", "up", "resume-sales"]
 MISMATCH = {"order-0": {"ledger_mismatch": True}}
 
 
@@ -293,10 +292,9 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
         ({"order-2": OTHER_GROUP}, NEW_CATALOG),
         (catalog({"missing_orders": "catalog-2"}, {}, CONFLICT), NEW_CATALOG),
         (catalog(STOPPED, {}, CONFLICT) | MISMATCH, RESTORE),  # the archive has the most rows
-        (catalog(STOPPED | ARCHIVE | {"archive_problem": ROLLED_BACK}, {}, {}), RESTORE),
-        (  # the histories conflict, so the store may have sold since
-            catalog({"missing_orders": "archive"}, {}, {}),
-            ["resume-sales", "down", "restore", "up"],
+        (
+            catalog(STOPPED | ARCHIVE | {"archive_problem": "the store lacks changes"}, {}, {}),
+            RESTORE,
         ),
         (MISMATCH, NEW_CATALOG),
         (MISMATCH | {"catalog-2": DEAD}, ["start catalog-2"]),

@@ -1,0 +1,141 @@
+"""Applies `ownership.decide` to a running store: claims its archive, or stops its sales."""
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from emporium.admin.archive import claims
+from emporium.admin.archive.claims import Claim
+from emporium.admin.archive.gap import Gap, gaps_of
+from emporium.admin.archive.layout import History, is_of_group
+from emporium.admin.archive.ownership import (
+    GATE,
+    Action,
+    Archive,
+    Store,
+    Verdict,
+    decide,
+    given_up_by,
+    proofs_of,
+)
+from emporium.admin.archive.source import Source
+from emporium.admin.archive.survey import Watch, survey
+from emporium.admin.archive.target_check import check_target
+from emporium.admin.backup.object_store import Objects, StorageError
+from emporium.core.contracts.messages.archive import ReadRows, RowPage
+from emporium.core.contracts.messages.missing_orders import PROCEDURE
+from emporium.core.ledger.sales import decode_row
+from emporium.core.replication import wire
+from emporium.core.replication.snapshots.proofs import ABANDONED, Proofs, RowProof
+from emporium.local.errors import LocalError
+
+_MAX_ATTEMPTS: Final = 3  # a claim is read back, and another archiver's may come first
+
+
+class NotOwner(LocalError):
+    """The store may neither sell nor archive. The message can be published, but not the hint."""
+
+
+class Claimant:
+    """Holds a store's claim. `watch` may have begun before the store started."""
+
+    def __init__(self, source: Source, objects: Objects, place: str, watch: Watch) -> None:
+        self._source, self._objects, self._place, self._watch = source, objects, place, watch
+        self._owned: Archive | None = None  # as of the last decision, if that was to sell
+        self._gaps: dict[object, dict[str, Gap | None]] = {}  # by the missing rows
+
+    def look(self) -> tuple[Archive, bool]:
+        """The archive's state, and whether it is quiet. Raises LocalError."""
+        try:
+            archive = survey(self._objects)
+        except LocalError:
+            self._watch.reset()
+            raise
+        return archive, self._watch.is_quiet(archive)
+
+    def history(self, page: RowPage, *, anew: bool) -> History:
+        """The history to which the store appends. Unless `anew` is set, an earlier decision holds
+        until a later claim appears. Raises NotOwner, and other kinds of LocalError."""
+        archive, self._owned = self._owned, None
+        if (
+            anew
+            or not (archive and archive.claim and is_of_group(archive.claim.history, page.group))
+            or self._objects.get(claims.key_of(archive.number + 1)) is not None
+        ):
+            archive = self._settle(page)
+        self._owned = archive
+        # `page` was read before the claims, so none of its fences is about a later claim.
+        for proof in Proofs(page.proofs).outstanding():
+            if proof.witness.startswith((GATE.witness, archive.witness)):
+                self._send(replace(proof, state=ABANDONED))
+        return History(self._objects, archive.claim.history if archive.claim else "")
+
+    def release(self) -> None:
+        """Record that the store has stopped, so that a successor need not wait. Raises
+        StorageError."""
+        archive, self._owned = self._owned, None
+        if archive and archive.claim and claims.read_latest(self._objects)[0] == archive.number:
+            claims.create(self._objects, archive.number + 1, replace(archive.claim, stopped=True))
+
+    def _settle(self, page: RowPage) -> Archive:
+        """Decide, and claim the archive if necessary. The decision is repeated after a claim,
+        because the former owner may have appended rows just before it."""
+        store = Store(page.group, self._place, self._holds, page.proofs)
+        for _ in range(_MAX_ATTEMPTS):
+            archive, is_quiet = self.look()
+            verdict = decide(store, archive, is_quiet=is_quiet)
+            if verdict.action is not Action.SELL:
+                raise self._stop(verdict, store, archive)
+            claim, latest = self._next_claim(archive, page), archive.claim
+            if latest and verdict.is_owner and not latest.stopped and _is_same(latest, claim):
+                return archive
+            check_target(self._objects)
+            claims.create(self._objects, archive.number + 1, claim)
+        raise StorageError(self._objects.url, "its claims keep changing")
+
+    def _next_claim(self, archive: Archive, page: RowPage) -> Claim:
+        """The store continues its group's newest branch, unless it lacks rows of that branch."""
+        latest = archive.claim
+        lacking = given_up_by(archive, self._holds, page.group)
+        names = (name for name in archive.histories if is_of_group(name, page.group))
+        own = [History(self._objects, name) for name in names]
+        newest = max(own, key=lambda each: each.branch, default=None)
+        branch = newest.branch + (newest.name in lacking) if newest else 1
+        rows = self._source(ReadRows(page.length - 1, page.length)).rows if page.length else ()
+        end = next((each for each in map(decode_row, rows) if each.stamp), None)
+        return Claim(
+            History.of(self._objects, page.group, branch).name,
+            self._place,
+            latest.history if latest else "",
+            page.now,
+            end.number if end else 0,
+            end.chain if end else "",
+            lacking,
+        )
+
+    def _stop(self, verdict: Verdict, store: Store, archive: Archive) -> NotOwner:
+        """Send the catalog the proofs, which it may have lost since the last time."""
+        outstanding = [each.witness for each in Proofs(store.proofs).outstanding()]
+        if verdict.missing or GATE.witness not in outstanding:
+            for proof in proofs_of(verdict, store, archive):
+                self._send(proof)
+        if not verdict.missing:
+            return NotOwner(verdict.reason, "waiting until it has stopped")
+        if verdict.missing not in self._gaps:
+            self._gaps = {verdict.missing: gaps_of(self._objects, archive, verdict, store.holds)}
+        gaps = self._gaps[verdict.missing]
+        names = ", ".join(f"{name} ({gap.extent})" if gap else name for name, gap in gaps.items())
+        items = [line for gap in gaps.values() if gap for line in gap.items]
+        problem = f"{verdict.reason} of history {names}"
+        return NotOwner(problem, "; ".join([*items, PROCEDURE]))
+
+    def _holds(self, row: int, chain: str) -> bool:
+        return self._source(ReadRows(row)).previous == chain
+
+    def _send(self, proof: RowProof) -> None:
+        self._source(ReadRows(proof=wire.encode(proof)))
+
+
+def _is_same(latest: Claim, claim: Claim) -> bool:
+    """Whether `claim` would record nothing new."""
+    return latest.history == claim.history and claim.given_up.items() <= latest.given_up.items()
