@@ -1,11 +1,14 @@
-"""Connects `up`, `restore` and `verify` to a local store's archive."""
+"""Connects `restore` and `verify` to a local store's archive."""
 
 import argparse
+import shlex
 
+from emporium.admin.archive.local_store import MissingChanges, expect_current_data
 from emporium.admin.archive.verify import verify_archive
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.inspect.findings import Finding
 from emporium.cli.shared.console import Console
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
 
 
@@ -17,6 +20,21 @@ def chooses_in_archive(arguments: argparse.Namespace) -> bool:
 def archive_of(folder: StoreFolder) -> str:
     """Return the `--archive` URL or directory of the store's last run, or an empty string."""
     return str((read_json(folder.settings_file) or {}).get("ARCHIVE", ""))
+
+
+def store_findings(folder: StoreFolder, console: Console) -> list[Finding]:
+    """Compare a store with its archive, if it has one that can be read."""
+    if not (target := archive_of(folder)):
+        return []
+    name, command = "the store has every archived change", f"verify --archive {shlex.quote(target)}"
+    try:
+        expect_current_data(target, folder)
+    except MissingChanges as error:
+        return [Finding(name, passed=False, detail=f"{error} {error.hint}")]
+    except LocalError as error:
+        console.line(f"Warning: the data was not compared with the archive: {error}", "yellow")
+        return []
+    return [Finding(name, passed=True, detail=f"to test a restore, run `emporium {command}`")]
 
 
 def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:

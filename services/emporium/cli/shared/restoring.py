@@ -56,7 +56,7 @@ def place(
 def show_restored(console: Console, backup: StoreBackup, target: str) -> None:
     """Print what a restore has brought back, and what it has not. `target` ends the sentence."""
     sales = plural(backup.orders("catalog"), "sale")
-    console.line(f"Restored the backup of {backup.made} ({sales}) to {target}")
+    console.line(f"Restored {sales}, with the last change at {backup.made}, to {target}")
     console.line(
         "Any later orders are lost, and new orders reuse their numbers. Before you admit buyers,"
         " see docs/operating/restore.md#what-your-backend-must-reconcile."

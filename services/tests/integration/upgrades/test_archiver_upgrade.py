@@ -14,6 +14,7 @@ from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium_tools.releases import checkout
 from tests.integration.upgrades.test_rolling_upgrade import PREVIOUS_RELEASE
+from tests.support.archives import new_archive
 from tests.support.in_memory.archived_shop import Shop, restored
 from tests.support.in_process import run_here
 from tests.support.level_3 import call, sender
@@ -42,7 +43,11 @@ class Store:
     def up(self, code):
         """Run the `up` of the package in the directory `code`."""
         self.close()
-        words = (f"--config={self.root}/config", f"--archive={self.root}/archive", self.data)
+        words = (
+            f"--config={self.root}/config",
+            f"--archive={new_archive(self.root / 'archive')}",
+            self.data,
+        )
         self.process = Up(*words, through=("env", "-C", str(code), f"PYTHONPATH={code}"))
         self.process.ready()
         self.cluster = LocalCluster.running(self.folder)

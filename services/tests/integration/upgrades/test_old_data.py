@@ -322,16 +322,18 @@ def test_each_history_of_a_released_archive_restores(tmp_path, run):
 
 
 @pytest.mark.acceptance
-def test_a_released_store_continues_the_second_history_of_its_archive(tmp_path):
-    """It reuses no order number of that history."""
+def test_a_released_store_continues_the_second_history_of_its_archive(tmp_path, run):
+    """Its disk has moved. After its claim, a restore no longer asks for the history."""
     calls = unpack("dc1c415c-histories", tmp_path)["calls"]
     before = next(response for _, path, *_, response in calls[::-1] if path == "/v1/orders")
-    settings = json.loads((path := tmp_path / "undone/settings.json").read_text())
-    del settings["last_run"]  # it ran on another machine
-    path.write_text(json.dumps(settings))
-    with running(path.parent, "--archive", str(tmp_path / "undone-archive")) as send:
+    archive = str(tmp_path / "undone-archive")
+    assert cli.main(["verify", "--archive", archive]) == 1
+    with running(tmp_path / "undone", "--archive", archive) as send:
         placed = level_3.call(send, "POST /v1/orders", 201, {"item": "flyer", "quantity": 1})
         assert placed["number"] == before["watermark"] + 3
+    run(tmp_path / "new", "restore", archive)
+    state = state_at_start(tmp_path / "new/replicas/catalog-0", "catalog")
+    assert state.ledger.orders == placed["number"]
 
 
 @pytest.mark.parametrize(

@@ -1,15 +1,13 @@
 """The real code of the previous release, from git history, runs beside this code under load."""
 
-import io
 import json
 import signal
 
 import pytest
 
-from emporium.admin.archive.proofs import place_proofs, read_ends
+from emporium.admin.archive.local_store import archiving
+from emporium.admin.archive.starting import place_proofs, survey_in_time
 from emporium.admin.local_store.description import describe
-from emporium.cli.shared.archive import while_up
-from emporium.cli.shared.console import Console
 from emporium.core.ops.telemetry.scrape import read_release
 from emporium.core.replication.feature_levels import levels
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
@@ -23,6 +21,7 @@ from emporium.local.launcher import SERVE, Launcher
 from emporium.local.readiness import status_of, wait_until_answers
 from emporium_tools.releases import checkout
 from tests.support import level_3
+from tests.support.archives import new_archive
 from tests.support.in_process import run_here
 from tests.support.processes.up_process import run_apart
 
@@ -46,7 +45,7 @@ def old_store(request, tmp_path):
     items = tmp_path / "items"
     items.write_text(scenario_items())
     settings = {"SNAPSHOT_ENTRIES": "100", "CATALOG_MODE": mode, "ORDER_MODE": mode}
-    settings["ARCHIVE"] = str(tmp_path / "archive")
+    settings["ARCHIVE"] = str(new_archive(tmp_path / "archive"))
     plan = temporary_plan(
         {"frontend": 2, "catalog": 3, "order": 3},
         cache_mode=cache_mode,
@@ -60,7 +59,7 @@ def old_store(request, tmp_path):
         write_json(launcher.folder.store_file, describe(plan))
         launcher.start_all()
         wait_until_answers(launcher, WAIT_S)
-        with while_up(launcher, "", Console(io.StringIO())):
+        with archiving(launcher, "", print, None):
             yield LocalCluster(launcher)
     finally:
         launcher.stop(grace_s=0)
@@ -88,8 +87,7 @@ class Operator:
         if name.startswith("catalog") and program == SERVE:
             self.context.wait_for_purchases(50)  # so that the archive gets ahead of the replica
             replica = self.folder.replica(name)
-            assert read_ends(archive, [replica], print)
-            place_proofs(archive, [replica], print)  # as its pod does
+            place_proofs(survey_in_time(archive), replica, "")  # as its pod does
         self.launcher.command = program
         self.cluster.start(name)
 

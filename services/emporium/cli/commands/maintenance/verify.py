@@ -2,7 +2,6 @@
 
 import argparse
 import os
-import shlex
 from pathlib import Path
 
 from emporium.admin.archive.restore import add_options
@@ -79,9 +78,7 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
         findings = check_standalone(folder, console.line, console.progress, every_row=every_row)
     else:
         findings = check_store(folder, console.line, console.progress, every_row=every_row)
-        if target := archive.archive_of(folder):
-            command = f"emporium verify --archive {shlex.quote(target)}"
-            console.line(f"The archive is not checked; run `{command}`.")
+        findings += archive.store_findings(folder, console)
     return f"The store in {folder.root}.", findings
 
 
