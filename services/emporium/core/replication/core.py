@@ -611,7 +611,7 @@ class Core:
         self.replica.durable = self.replica.log.last_index
         self.applier.persisted()
         self._follow(self.state_transfer.go_on())
-        return self.election.own_vote_persisted()
+        return self.election.own_vote_persisted(event.took_ms or 0.0)
 
     def _on_request(self, request: fx.Request) -> ev.Happened:
         about_voters = isinstance(request.payload, m.ChangeVoters)

@@ -87,7 +87,7 @@ class ReplicaState:
     suspects: frozenset[int] = frozenset()  # unfit to lead at this moment
     impaired: frozenset[int] = frozenset()  # much slower than another voter, for some time
     stretch_ms: float = 0.0  # added to the failure timeout while every voter is slow
-    slow_sync_ms: float = 0.0  # the longest sync time of a peer with a slow disk; 0 if none has one
+    slow_sync_ms: float = 0.0  # the longest of the peers' sync times and the last own sync, if slow
 
     # Feature levels: level ≤ fence.
     # The feature level of the applied state.

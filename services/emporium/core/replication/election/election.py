@@ -12,6 +12,7 @@ from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
 from emporium.core.replication.election.campaign_timer import CampaignTimer
 from emporium.core.replication.election.policy import Policy, rank
+from emporium.core.replication.heartbeats.fitness import MAX_STRETCH_TIMEOUTS, RESPONSE_SYNCS
 from emporium.core.replication.log.log_writer import LogWriter
 from emporium.core.replication.outbox import Outbox
 from emporium.core.replication.state import PeerState, ReplicaState
@@ -268,11 +269,15 @@ class Election:
         for peer in replica.peers:
             self.outbox.send(peer, request)
 
-    def own_vote_persisted(self) -> ev.Happened:
-        """Count this replica's vote for itself, now that the vote is on stable storage."""
+    def own_vote_persisted(self, took_ms: float = 0.0) -> ev.Happened:
+        """Count this replica's vote for itself, which took `took_ms` to reach stable storage. The
+        requests leave only now, and the voters' disks may be just as slow (PROTOCOL 2.6)."""
         replica = self.replica
         if replica.state is not State.CANDIDATE:
             return None
+        if replica.id not in self._votes:
+            longest_ms = MAX_STRETCH_TIMEOUTS * replica.settings.failure_timeout_ms
+            self._until = max(self._until, replica.now + min(RESPONSE_SYNCS * took_ms, longest_ms))
         self._votes[replica.id] = (replica.incarnation, replica.log.last_position)
         return self._count_votes()
 

@@ -36,8 +36,9 @@ from emporium.core.replication.states import State
 
 CATALOG, ORDER = "catalog", "order"
 SYNC_SAMPLES: Final = 3
-"""A disk counts as slow only after this many consecutive slow syncs, so a single stall is
-ignored."""
+"""A disk counts as slow after this many consecutive slow syncs, so a single stall is ignored. While
+a peer's disk is slow, one suffices, so that an equally slow disk does not look like a fast one."""
+RESPONSE_SYNCS: Final = 3  # a response waits for two syncs, and the next response for a third
 COMMITS_PER_TIMEOUT: Final = 4
 """The failure timeout must cover this many syncs, because a request for a vote or for a
 confirmation of leadership can wait for two syncs at its sender and two at its receiver."""
@@ -58,6 +59,7 @@ class Fitness:
         self._slow_disks = Outliers(self._base_ms)
         self._syncs: deque[float] = deque(maxlen=SYNC_SAMPLES)
         self._synced = self._reported = -math.inf
+        self._last_sync_ms = self._peers_sync_ms = 0.0
 
     def on_reported(self, event: fx.Reported) -> None:
         """Record the vitals of a replica or frontend."""
@@ -67,7 +69,7 @@ class Fitness:
         """Record the duration of a write that waited for the disk."""
         if took_ms is not None:
             self._syncs.append(took_ms)
-            self._synced = self.replica.now
+            self._synced, self._last_sync_ms = self.replica.now, took_ms
 
     def tick(self) -> None:
         """Send vitals if they are due. Call it with each heartbeat."""
@@ -79,8 +81,9 @@ class Fitness:
         self._rejoining.review()
         current = self._links.current(now).values()
         voters = [each for each in current if self._is_voter(each)]
+        self._peers_sync_ms = max((each.sync_ms for each in voters), default=0.0)
         self.outbox.effects.vitals = own = self._measure(voters, current)
-        slowest_ms = max((each.sync_ms for each in voters), default=0.0)
+        slowest_ms = max(self._peers_sync_ms, self._last_sync_ms)
         replica.slow_sync_ms = slowest_ms if self._is_slow(slowest_ms) else 0.0
         if replica.voter:
             voters.append(own)
@@ -122,7 +125,8 @@ class Fitness:
 
     def _sync_ms(self) -> float:
         fastest_ms = min(self._syncs, default=0.0)
-        return round(fmean(self._syncs) if self._is_slow(fastest_ms) else fastest_ms, 1)
+        slow = self._is_slow(max(fastest_ms, min(self._peers_sync_ms, self._last_sync_ms)))
+        return round(fmean(filter(self._is_slow, self._syncs)) if slow else fastest_ms, 1)
 
     def _is_slow(self, took_ms: float) -> bool:
         return took_ms > SLOW_TIMEOUTS * self._base_ms
@@ -178,11 +182,11 @@ class Fitness:
         self._links.timeout_ms = self.replica.timeout
 
     def _probe_disk(self) -> None:
-        """Time an empty transaction if the disk is idle, and its last sync was slow or none was
-        measured. Otherwise an idle replica would never learn that its disk is slow, or that it has
-        recovered."""
+        """Time an empty transaction if the disk is idle, and it is unmeasured, its last sync was
+        slow, or a peer's disk is slow. Otherwise an idle replica would never learn that its disk
+        is slow, or that it has recovered."""
         replica = self.replica
-        doubtful = not self._syncs or self._is_slow(self._syncs[-1])
+        doubtful = not self._syncs or replica.slow_sync_ms > 0
         idle = replica.now - self._synced >= self._base_ms
         if doubtful and idle and replica.state in (State.FOLLOWER, State.LEADER):
             self.outbox.persist()

@@ -8,6 +8,7 @@ from typing import Final
 from emporium.core.replication import effects as fx
 from emporium.core.replication import events as ev
 from emporium.core.replication import messages as m
+from emporium.core.replication.heartbeats.fitness import RESPONSE_SYNCS
 from emporium.core.replication.log.log import wire_bytes
 from emporium.core.replication.log.log_writer import LogWriter
 from emporium.core.replication.log.tracker import MATCH, Progress, Tracker
@@ -22,7 +23,6 @@ SELDOM_TIMEOUTS: Final = 10
 NO_MAJORITY: Final = "no majority answered for a timeout"
 NO_PROGRESS: Final = "a majority answers, but accepts no entries"
 _PROGRESS_TIMEOUTS: Final = 3
-_ECHO_SYNCS: Final = 3  # an echo waits for two syncs, and the next echo for a third
 
 
 class Leadership:
@@ -131,13 +131,13 @@ class Leadership:
     def _quorum_timeout(self) -> float:
         """How long a round may stay unconfirmed, in ms.
 
-        If a fast follower dies, the majority may suddenly need a slow follower, whose echo waits
-        for its disk. The failure timeout grows only seconds later. A leader that hears no majority
-        at all gets no extra time.
+        An echo waits for the follower's disk. If all disks become slow, or the only fast follower
+        dies, the failure timeout grows only seconds later. A leader that hears no majority at all
+        gets no extra time.
         """
         replica = self.replica
         if replica.slow_sync_ms and replica.reaches_majority:
-            return replica.timeout + _ECHO_SYNCS * replica.slow_sync_ms
+            return replica.timeout + RESPONSE_SYNCS * replica.slow_sync_ms
         return replica.timeout
 
     def _stuck(self) -> bool:

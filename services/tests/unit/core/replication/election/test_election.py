@@ -103,6 +103,20 @@ def test_a_candidate_wins_only_after_its_own_vote_is_persisted() -> None:
     assert part.own_vote_persisted() == ev.Won(1, 0)
 
 
+def test_a_slow_vote_extends_the_campaign_once_and_within_bounds() -> None:
+    """After a long stall, a split vote must still end."""
+    parts = Parts(0)
+    part = election(parts)
+    parts.replica.state = State.CANDIDATE
+    part.start_campaign()
+    part.own_vote_persisted(60_000.0)
+    deadline = part.wake_at()
+    assert 2 < (deadline - parts.replica.now) / parts.replica.timeout <= 10
+    parts.replica.now = deadline
+    part.own_vote_persisted(60_000.0)
+    assert part.tick() == ev.CampaignFailed()
+
+
 def test_a_campaign_uses_an_epoch_above_every_epoch_seen() -> None:
     parts = Parts(0)
     part = election(parts)
