@@ -13,7 +13,7 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, cast
@@ -70,9 +70,7 @@ class Launcher:
         self.command = tuple(command or SERVE)
         self.children: dict[str, _Child] = {}
         self._prepared = False
-        self._started: dict[
-            str, ProcessKey
-        ] = {}  # processes that this launcher started, in case the run file is lost
+        self._started: dict[str, ProcessKey] = {}  # by this launcher, in case the run file is lost
 
     @classmethod
     def running(cls, folder: StoreFolder, *, any_format: bool = False) -> Launcher:
@@ -132,8 +130,8 @@ class Launcher:
             self.check_ports(self.plan.endpoints)
             self.folder.make_secrets()
             self.folder.events_file.unlink(missing_ok=True)
-            me = processes.key_of(os.getpid())
-            started = {"supervisor": _key_as_json(me), "processes": {}, "killed": []}
+            me = _key_as_json(processes.key_of(os.getpid()))
+            started = {"supervisor": me, "processes": {}, "killed": [], "restarting": {}}
             self._write(self._own() | started | _RELEASE | {"restart": restart, "format": FORMAT})
             self._prepared = True
 
@@ -192,8 +190,19 @@ class Launcher:
         return self._started | {name: _key_from_json(each) for name, each in recorded.items()}
 
     def killed_on_purpose(self) -> set[str]:
-        """The names of processes that `kill` ended: only `start` runs them again."""
-        return set(self._read_run_file().get("killed", []))
+        """The processes that `up` must not start: `kill` ended them, or a running command is
+        restarting them."""
+        return set(self._read_run_file().get("killed", [])) - self.abandoned()
+
+    def abandoned(self) -> set[str]:
+        """The processes that a command began to restart, but did not start before it ended."""
+        commands = self._restarting().items()
+        return {name for name, each in commands if not processes.runs(_key_from_json(each))}
+
+    def _restarting(self, without: str = "") -> dict[str, Any]:
+        """The command that restarts each process, by the name of the process."""
+        found = self._read_run_file().get("restarting")
+        return {k: v for k, v in found.items() if k != without} if isinstance(found, dict) else {}
 
     def _read_run_file(self) -> dict[str, Any]:
         """Read the run file. Raises LocalError if it is unusable, unless this launcher has started
@@ -205,12 +214,15 @@ class Launcher:
                 return {}
             raise
 
-    def _record_kill(self, name: str) -> None:
-        """Record in the run file that only `start` may run this process again."""
+    def _record_kill(self, name: str, *, restarting: bool = False) -> None:
+        """Record in the run file that only `start` may run this process again. With `restarting`,
+        that holds only as long as this program runs."""
         with self.folder.locked(), shielded():
-            content = read_run_file(self.folder.run_file) or {}
-            if content.get("restart") and name not in content["killed"]:
-                self._write({"killed": sorted({*content["killed"], name})})
+            content, commands = read_run_file(self.folder.run_file) or {}, self._restarting(name)
+            if restarting:
+                commands[name] = _key_as_json(processes.key_of(os.getpid()))
+            if content and (content.get("restart") or commands != self._restarting()):
+                self._write({"killed": sorted({*content["killed"], name}), "restarting": commands})
 
     def supervisor(self) -> ProcessKey | None:
         """The `emporium up` process, or None if it is not running."""
@@ -296,9 +308,8 @@ class Launcher:
     def restart_unless_killed(self, name: str) -> ProcessKey | None:
         """Start a process, unless `kill` ended it. Raises LocalError."""
         with self.folder.locked(), shielded():
-            return (
-                None if name in self.killed_on_purpose() else self._start(self.plan.endpoint(name))
-            )
+            killed = name in self.killed_on_purpose()
+            return None if killed else self._start(self.plan.endpoint(name))
 
     def _start(self, endpoint: Endpoint, forks: ForkServer | None = None) -> ProcessKey:
         if not self._prepared and read_run_file(self.folder.run_file) is None:
@@ -316,10 +327,8 @@ class Launcher:
         self.folder.make_scoped_tokens()
         # `exit_message` reads the end of the log file. Add a newer line, so that the previous run's
         # exit message is not attributed to this run.
-        if self.unsupported_data(endpoint.name):
-            self.log_event(endpoint.name, "starting again after unsupported data")
-        elif self.exit_message(endpoint.name, CANNOT_APPLY):
-            self.log_event(endpoint.name, "starting again after a failed log entry")
+        if self.exit_message(endpoint.name, unsupported.TITLE, CANNOT_APPLY):
+            self.log_event(endpoint.name, "starting again after a fatal error")
         child = self._spawn(endpoint, forks)
         gate = cast("IO[bytes]", child.stdin)
         try:
@@ -327,7 +336,8 @@ class Launcher:
             keys = self.keys() | {endpoint.name: key}
             killed = sorted(self.killed_on_purpose() - {endpoint.name})
             processes_json = {name: _key_as_json(each) for name, each in keys.items()}
-            self._write({"processes": processes_json, "killed": killed})
+            restarting = self._restarting(without=endpoint.name)
+            self._write({"processes": processes_json, "killed": killed, "restarting": restarting})
             gate.write(b"go\n")
         except BaseException as error:
             gate.close()  # the waiting child reads EOF, and exits without running its role
@@ -475,14 +485,14 @@ class Launcher:
         Raises LocalError, including when the signal was sent but the run file could not be written.
         """
         self.plan.endpoint(name)
-        unrecorded = None
-        if number.name.removeprefix("SIG") not in HARMLESS_SIGNALS:
+        unrecorded, fatal = None, number.name.removeprefix("SIG") not in HARMLESS_SIGNALS
+        if fatal:
             try:
                 self._record_kill(name)
             except LocalError as error:
                 unrecorded = error
         key = self.key(name)
-        if number.name.removeprefix("SIG") not in HARMLESS_SIGNALS:
+        if fatal:
             add_event(self.folder.events_file, "kill", name)
         if number is signal.SIGKILL:
             processes.signal_group(key, number)
@@ -497,6 +507,14 @@ class Launcher:
                 f"{name} received {number.name}, but the kill was not recorded: {unrecorded}", hint
             )
         return key
+
+    def stop_for_restart(self, name: str) -> None:
+        """Stop a process gracefully, if it runs. The caller must then `start` it; if this program
+        ends first, the process counts as `abandoned`. Raises LocalError."""
+        self._record_kill(name, restarting=True)
+        if self.state(name) != "dead":
+            add_event(self.folder.events_file, "kill", name)
+            self._terminate([name])
 
     def pause(self, name: str) -> ProcessKey:
         """Send SIGSTOP to the whole process group."""
@@ -516,16 +534,12 @@ class Launcher:
         """Stop every process and remove the run file. Returns the names of those that had to be
         killed because they still ran after `grace_s` seconds (0: kill at once)."""
         with contextlib.ExitStack() as stack:
-            with contextlib.suppress(
-                LocalError
-            ):  # if the directory is gone, no command can start a process anyway
+            with contextlib.suppress(LocalError):  # without the directory, nothing can start
                 stack.enter_context(self.folder.locked())
             keys = {name: key for name, key in self.keys().items() if processes.alive(key)}
             left = list(keys.values())
             if grace_s > 0:
-                with contextlib.suppress(
-                    KeyboardInterrupt
-                ):  # a second Ctrl-C ends the grace period
+                with contextlib.suppress(KeyboardInterrupt):  # a second Ctrl-C ends the wait
                     for key in left:
                         processes.signal_leader(key, signal.SIGTERM)
                         processes.signal_group(key, signal.SIGCONT)
@@ -541,11 +555,13 @@ class Launcher:
         gone = {*names}
         self.record_plan(tuple(each for each in self.plan.endpoints if each.name not in gone))
         with self.folder.locked():
-            keys = [key for name, key in self.keys().items() if name in gone]
-            left = [key for key in keys if processes.alive(key)]
-            for key in left:
-                processes.signal_leader(key, signal.SIGTERM)
-            self._kill_all(processes.wait_gone(left, GRACE_S))
+            self._terminate(gone)
+
+    def _terminate(self, names: Container[str]) -> None:
+        keys = [key for name, key in self.keys().items() if name in names]
+        for key in keys:
+            processes.signal_leader(key, signal.SIGTERM)
+        self._kill_all(processes.wait_gone(keys, GRACE_S))
 
     def _kill_all(self, keys: list[ProcessKey]) -> None:
         for key in keys:

@@ -10,7 +10,6 @@ from emporium.local import https, processes, renewal
 from emporium.local.errors import LocalError
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
 from emporium.local.layout import Endpoint
-from emporium.local.processes import wait_gone
 from emporium.local.readiness import READ_TIMEOUT_S, status_of, wait_until_serves
 
 SERVES_S = 60.0
@@ -19,6 +18,12 @@ OLDEST_PEER = (0, 7)
 _OLDEST_PEER_LEVEL = 8  # the highest feature level of that release
 
 Report = Callable[[str], None]
+
+
+class InterruptedRestartError(LocalError):
+    """Ctrl-C has ended a rolling restart."""
+
+    exit_code = 130
 
 
 def require_rolling_upgrade(launcher: Launcher) -> None:
@@ -56,15 +61,26 @@ def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None
 
 def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: Report) -> None:
     """Renew `emporium up` if it runs another installation, and restart the processes that are not
-    serving. Then restart the others one at a time, each only once its peers are ready."""
-    require_rolling_upgrade(launcher)
-    _check_can_start(launcher, names)
-    _renew_supervisor(launcher, report, warn)
-    serving = [name for name in names if _serves(launcher, name)]
-    _restart(launcher, [name for name in names if name not in serving], report)
-    for name in serving:
-        _require_peers(launcher, name, report, warn)
-        _restart(launcher, [name], report)
+    serving. Then restart the others one at a time, each only once its peers are ready. The
+    processes that an interrupted restart has left behind are included."""
+    abandoned = launcher.abandoned()
+    first = [each.name for each in launcher.plan.endpoints if each.name in abandoned]
+    left = list(dict.fromkeys(first + names))
+    try:
+        require_rolling_upgrade(launcher)
+        _check_can_start(launcher, left)
+        _renew_supervisor(launcher, report, warn)
+        serving = [name for name in left if _serves(launcher, name)]
+        _restart(launcher, [name for name in left if name not in serving], report)
+        for done, name in enumerate(serving):
+            left = serving[done:]
+            _require_peers(launcher, name, report, warn)
+            _restart(launcher, [name], report)
+    except KeyboardInterrupt:
+        command = launcher.folder.command(f"restart {' '.join(left)}")
+        raise InterruptedRestartError(
+            "restart interrupted", f"to continue, run {command}"
+        ) from None
 
 
 def _renew_supervisor(launcher: Launcher, report: Report, warn: Report) -> None:
@@ -97,9 +113,7 @@ def _serves(launcher: Launcher, name: str) -> bool:
 
 def _restart(launcher: Launcher, names: list[str], report: Report) -> None:
     for name in names:
-        running = launcher.state(name) != "dead"
-        if running and wait_gone([launcher.kill(name, signal.SIGTERM)], GRACE_S):
-            launcher.kill(name)
+        launcher.stop_for_restart(name)
     start_and_wait(launcher, names, report)
 
 

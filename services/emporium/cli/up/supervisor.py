@@ -1,8 +1,8 @@
 """Supervises the processes of `emporium up`, reports their changes, and rotates their logs.
 
 A crashed process is restarted after a delay (see `Restarts`), unless `--no-restart` is given. A
-process that `emporium kill` ended stays down, so that a user can watch the protocol react. Both
-cases are reported on the console, and a restart also in the log of the process.
+process that `emporium kill` ended stays down, so that a user can watch the protocol react. A
+process that `emporium restart` stopped is started if that command ends early.
 """
 
 import math
@@ -116,6 +116,9 @@ class Supervisor:
                 )
             else:
                 self.console.line(f"{name} {'is paused' if now == 'paused' else 'has resumed'}")
+        for name in self.launcher.abandoned():
+            if self._restart and self.states.get(name) == "dead":
+                self._restarts.schedule(name)
 
     def _report_exit(self, name: str) -> None:
         if why := self.launcher.unsupported_data(name):
@@ -214,6 +217,10 @@ class Restarts:
         self._delays[name] = delay
         self._due[name] = now + delay
         return delay
+
+    def schedule(self, name: str) -> None:
+        """Make a restart due at once, unless one is scheduled already."""
+        self._due.setdefault(name, -math.inf)
 
     def due(self, now: float) -> list[str]:
         """Return the names of the processes whose restart delay has passed."""

@@ -3,6 +3,8 @@
 import json
 import os
 import signal
+import subprocess
+import sys
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -15,18 +17,26 @@ from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from tests.support.processes.up_process import Up, config_text
+from tests.support.processes.up_process import SERVICES, Up, config_text, run_apart
 from tests.support.waiting import eventually, never
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
+INTERRUPTED = """
+import os, signal, sys
+from emporium.cli.main import main
+from emporium.local.launcher import Launcher
+signal.signal(signal.SIGINT, signal.default_int_handler)
+Launcher.start = lambda *_: os.kill(os.getpid(), int(sys.argv[1]))
+sys.exit(main(sys.argv[2:]))
+"""
 
 
 class Started:
     """A store of stand-ins under `up`, with a launcher that observes it."""
 
-    def __init__(self, folder: Path, *words: str) -> None:
+    def __init__(self, folder: Path, *words: str, counts: dict[str, int] = COUNTS) -> None:
         config = folder / "config"
-        config.write_text(config_text(COUNTS))
+        config.write_text(config_text(counts))
         root = folder / "data"
         self.up = Up(
             *("--data", str(root), "--config", str(config), "--cache", "off", *words), stand_in=()
@@ -37,6 +47,12 @@ class Started:
     def pid(self, name: str) -> int:
         """The pid of the newest process."""
         return self.launcher.keys()[name].pid
+
+    def interrupted_restart(self, name: str, number: signal.Signals) -> subprocess.Popen[bytes]:
+        """Run `restart`, which gets this signal after it has stopped the process."""
+        words = (str(int(number)), "restart", name, f"--data={self.launcher.folder.root}")
+        environ = os.environ | {"PYTHONPATH": str(SERVICES)}
+        return subprocess.Popen([sys.executable, "-c", INTERRUPTED, *words], env=environ)
 
     def close(self) -> None:
         """Stop everything."""
@@ -80,6 +96,40 @@ def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
     store.up.prints(f"pid {store.launcher.start('order-0').pid}")
     assert store.launcher.killed_on_purpose() == set()
     crash_and_wait(store, "order-0")
+
+
+@pytest.mark.acceptance
+def test_up_starts_a_process_once_the_command_that_restarts_it_has_died(store):
+    """Until then, `up` leaves the process to the command."""
+    first = store.pid("order-0")
+    with store.up.reports("order-0"):
+        command = store.interrupted_restart("order-0", signal.SIGSTOP)
+    try:
+        crash_and_wait(store, "catalog-0")  # a restart of order-0 would have been due first
+        assert store.launcher.state("order-0") == "dead"
+    finally:
+        command.kill()
+        command.wait()
+    eventually(lambda: store.pid("order-0") != first, "order-0 is started")
+    store.up.prints(f"pid {store.pid('order-0')}")
+
+
+@pytest.mark.acceptance
+def test_a_restart_completes_an_interrupted_restart_of_a_peer(tmp_path):
+    """`order-leader` names another replica when the command is repeated. A `kill` overrides the
+    interrupted restart."""
+    store = Started(tmp_path, "--no-restart", counts=COUNTS | {"order": 3})
+    repeated = ("restart", "order-leader", f"--data={store.launcher.folder.root}")
+    try:
+        store.interrupted_restart("order-1", signal.SIGKILL).wait()
+        run_apart(*repeated)
+        assert store.launcher.state("order-1") == "up"
+        store.interrupted_restart("order-1", signal.SIGKILL).wait()
+        with pytest.raises(LocalError):  # it is not running
+            store.launcher.kill("order-1")
+        assert "order-1" in run_apart(*repeated, code=1)
+    finally:
+        store.close()
 
 
 @pytest.mark.slow
