@@ -6,15 +6,13 @@ startup. After a removal, replicas with higher ids than all voters are stopped. 
 selling throughout.
 """
 
-import signal
 from collections.abc import Callable
 
 from emporium.admin.local_store.process_control import require_rolling_upgrade
 from emporium.admin.voters import Group, VoterChangeError
-from emporium.local import processes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store, write_json
-from emporium.local.launcher import GRACE_S, Launcher
+from emporium.local.launcher import Launcher
 from emporium.local.layout import GROUP_SIZES, in_order, next_endpoint
 from emporium.local.ports import is_free
 from emporium.local.readiness import wait_until_answers, wait_until_serves
@@ -99,12 +97,9 @@ def _wait_for_all(launcher: Launcher, report: Report) -> None:
 
 
 def _restart(launcher: Launcher, name: str, report: Report) -> None:
-    """Stop a running process with SIGTERM, or kill it after `GRACE_S`. Then start it, and wait
-    until it serves."""
+    """Restart a process if it runs, and wait until it serves."""
     if launcher.state(name) == "up":
-        key = launcher.kill(name, signal.SIGTERM)
-        if processes.wait_gone([key], GRACE_S):
-            launcher.kill(name)
+        launcher.stop_for_restart(name)
         launcher.start(name)
         wait_until_serves(launcher, name, SERVES_S, report)
 
