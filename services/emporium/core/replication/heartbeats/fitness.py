@@ -125,8 +125,9 @@ class Fitness:
 
     def _sync_ms(self) -> float:
         fastest_ms = min(self._syncs, default=0.0)
-        slow = self._is_slow(max(fastest_ms, min(self._peers_sync_ms, self._last_sync_ms)))
-        return round(fmean(filter(self._is_slow, self._syncs)) if slow else fastest_ms, 1)
+        if self._is_slow(max(fastest_ms, min(self._peers_sync_ms, self._last_sync_ms))):
+            return round(fmean(each for each in self._syncs if self._is_slow(each)), 1)
+        return round(fastest_ms, 1)
 
     def _is_slow(self, took_ms: float) -> bool:
         return took_ms > SLOW_TIMEOUTS * self._base_ms
