@@ -364,26 +364,19 @@ class Operations(Call):
         """Read all orders that have a number above `after` and match the filters. `item` is an id
         or a list of up to 25 ids, of which an order must contain one. `q` is a whole reference, or
         a part of a customer in any letter case. The list shows one instant, unless the store is
-        below feature level 6 or has frontends of 0.7.0. The call needs a token. Raises
-        StoreError."""
+        below feature level 6. The call needs a token. Raises StoreError."""
         items = item if item is None or isinstance(item, str) else ",".join(item)
         filters = _given(customer=customer, item=items, state=state, reference=reference, q=q)
         found: list[Order] = []
         self.limit(deadline_s)
         while True:
-            try:
-                page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
-            except StoreError as error:
-                if error.status == HTTPStatus.BAD_REQUEST and filters.pop("at", None):
-                    continue  # a frontend of 0.7.0, during a rolling upgrade
-                raise
+            page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
             found += map(order_from, page["orders"])
-            following = page["next"]
-            if following is None:
+            if page["next"] is None:
                 return found
-            if following <= after:
+            if page["next"] == after:
                 raise StoreError("/v1/orders: received the same page twice")
-            after = following
+            after = page["next"]
             filters |= _given(at=page.get("at"))
 
     async def read_events(

@@ -73,8 +73,6 @@ class Availability:
 
 def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
     """Build a `ReadItem` from an item's JSON object. Raises StoreError."""
-    if fields.get("capacity") == NO_OWN_LIMIT:  # from a frontend of 0.7.0
-        fields = {**fields, "stock": None, "capacity": None}
     try:
         return ReadItem(
             str(fields["item"]),

@@ -42,8 +42,6 @@ class EventPage(NamedTuple):
 
 def event_from(fields: Mapping[str, Any]) -> Event:
     """Build an `Event` from its JSON object in a response."""
-    if fields.get("order") and "used" not in fields["order"]:
-        fields = _upgraded(fields)
     return Event(
         str(fields["id"]),
         fields["type"],
@@ -52,18 +50,6 @@ def event_from(fields: Mapping[str, Any]) -> Event:
         item_from(fields["item"]) if fields.get("item") else None,
         fields.get("previous_state"),
     )
-
-
-def _upgraded(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Convert an order's event from a frontend of release 0.7.0, which a consumer meets during a
-    rolling upgrade."""
-    order = fields["order"]
-    lines = [line for line in order["lines"] if not line.get("used")]
-    order = order | {"lines": lines, "used": [line for line in order["lines"] if line.get("used")]}
-    if len(lines) == 1:
-        order["item"] = lines[0]["item"]
-    kind = "order.replaced" if order.get("replaced_by") else fields["type"]
-    return {**fields, "type": kind, "order": order}
 
 
 class _Position[Page]:

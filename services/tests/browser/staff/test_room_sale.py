@@ -247,22 +247,3 @@ def test_only_a_capacity_without_uses_makes_a_room(browser: Browser, store: Runn
             assert page.locator('[aria-label="Guest list"]').is_hidden()
         page.goto(f"{store.address}?view=item&id=disputed-visitor")
         page.wait_for_selector('[label="Goods"] [value="disputed-badge"]', state="attached")
-
-
-def test_a_room_waits_for_a_frontend_that_says_what_it_is(browser, store):
-    """During a rollout, a frontend of 0.7.0 may respond. As goods, the room could go on sale."""
-    add_room(store, "mixed-hall", "mixed-ticket")
-
-    def downgrade(route):
-        sales = store.get(route.request.url.removeprefix(store.address))
-        for entry in sales["items"]:
-            del entry["item"]["is_room"]
-        route.fulfill(json=sales)
-
-    with signed_in(browser, store, "view=items") as page:
-        page.route("**/v1/sales*", downgrade)
-        page.goto(f"{store.address}?view=item&id=mixed-hall")
-        page.wait_for_selector('.problem[data-state="retrying"]')
-        assert page.get_by_role("button", name="Open sale", exact=True).count() == 0
-        page.unroute("**/v1/sales*")
-        says(page, '[aria-label="Ticket types"] a', "mixed-ticket")

@@ -3,7 +3,6 @@
 import json
 
 from emporium import NO_OWN_LIMIT
-from emporium.client.catalog import item_from
 from tests.integration.selling import test_item_previews
 
 new_desk, desk = test_item_previews.new_desk, test_item_previews.desk
@@ -23,14 +22,6 @@ def test_responses_have_null_for_the_stock_and_the_capacity(desk):
         desk.request("GET", "/v1/events").json["events"][-1]["item"],
     ]
     assert {(x["stock"], x["capacity"], x["occupied"]) for x in found} == {(None, None, 3)}
-
-
-def test_the_client_reads_the_numbers_of_an_earlier_frontend_as_none(desk):
-    """Release 0.7.0 sends the reserved capacity."""
-    new = desk.request("GET", "/v1/items/jazz").json
-    item = item_from(new | {"stock": NO_OWN_LIMIT, "capacity": NO_OWN_LIMIT})
-    assert (item.stock, item.capacity, item.is_room) == (None, None, False)
-    assert item == item_from(new)
 
 
 def test_a_change_may_send_back_the_null_capacity(desk):

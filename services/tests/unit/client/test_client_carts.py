@@ -55,17 +55,6 @@ def test_a_missing_state_is_not_reported_as_confirmed():
         client.order(3)
 
 
-def test_the_events_of_a_frontend_of_0_7_0_have_the_current_form():
-    """A consumer meets both forms during a rolling upgrade."""
-    used = {"item": "hall", "quantity": 2, "price": 0, "used": True}
-    order = HELD | {"state": "cancelled", "replaced_by": 4, "lines": [*LINES, used]}
-    page = {"events": [{"id": "a", "type": "order.cancelled", "order": order}], "next": "1"}
-    with gateway(respond(200, page)) as address, Client(address) as client:
-        (event,) = client.read_events().events
-    assert event.type == "order.replaced"
-    assert (event.order.lines, event.order.used) == ((("1", 2, 5),), (("hall", 2, 0),))
-
-
 def test_the_cursor_never_passes_an_undelivered_event():
     """The iterator continues after an empty poll and an outage, but not after a restore."""
     cursors = []

@@ -2,13 +2,12 @@
 
 import pytest
 
-from emporium import Client, StoreError
+from emporium import Client
 from emporium.roles.order import state_reads
-from tests.support.fakes.gateway import forward, gateway, respond
+from tests.support.fakes.gateway import forward, gateway
 from tests.support.in_memory.frontend import OPERATOR, TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.in_memory.wired_shop import cancel, cart, edit
-from tests.unit.client.test_client_gateways import problem
 
 
 def read(client, filters):
@@ -38,23 +37,6 @@ def test_writes_between_pages_do_not_change_the_list(store, filters):
     with gateway(send, after_writes, send) as address, Client(address, token=TOKEN) as client:
         assert read(client, filters) == [(number, "confirmed") for number in range(1, 6)]
         assert (6, "confirmed") in read(client, filters)
-
-
-def test_a_list_continues_at_a_frontend_of_0_7_0(store):
-    """That frontend does not know `at`. Any other rejection ends the list."""
-    send, reject = forward(store), respond(*problem(400, "malformed", "unknown parameter"))
-
-    def older(request):
-        return reject(request) if "at" in request.args else send(request)
-
-    with gateway(send, older) as address, Client(address, token=TOKEN) as client:
-        assert [number for number, _ in read(client, {})] == [1, 2, 3, 4, 5]
-    with (
-        gateway(send, reject) as address,
-        Client(address, token=TOKEN) as client,
-        pytest.raises(StoreError),
-    ):
-        client.orders()
 
 
 @pytest.mark.parametrize("query", ["", "state=confirmed", "customer=ada"])

@@ -1,7 +1,7 @@
 // Loads a view's data, and keeps it current.
 
 import { callAs } from "../access.js";
-import { RequestError, having, isTransient, oneAtATime, withQuery } from "../api.js";
+import { having, isTransient, oneAtATime, withQuery } from "../api.js";
 import { capitalized, make, report } from "../dom.js";
 import { withNumbers } from "./capacity.js";
 import { analysed } from "./stock.js";
@@ -10,8 +10,6 @@ export const LIVE_MS = 2000;
 
 export async function readSales(parameters) {
   const sales = await callAs("read", withQuery("v1/sales", parameters), having("items", "progress"));
-  // A frontend of 0.7.0 omits `is_room`, and a room that passed for goods could be put on sale.
-  if (sales.items.some(({ item }) => "capacity" in item && !("is_room" in item))) throw new RequestError("the store is being upgraded");
   return { ...sales, items: sales.items.map((entry) => ({ ...entry, item: withNumbers(entry.item) })) };
 }
 
