@@ -12,6 +12,7 @@ from emporium.admin.items.item_users import listed, read_users, users_of
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client
+from emporium.core.contracts.rules import order_cursors
 
 Progress = Callable[[str], None]
 PAGE = 256
@@ -39,9 +40,10 @@ def scan(
     while True:
         page = read_page(store, route, **given)
         yield from page["orders"]
-        if not (reached := page.get("next")):
+        if not page["next"]:
             return
-        given[cursor] = reached
+        given |= {cursor: page["next"], "at": page.get("at")}
+        _, reached = order_cursors.unpack(page["next"])
         left = reached - 1 if newest_first else page["watermark"] - reached
         progress(f"Searching the orders: {left:,} left")
 

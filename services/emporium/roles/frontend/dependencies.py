@@ -52,6 +52,7 @@ class FrontendDependencies:
     clock: Clock = field(default=SYSTEM)
     # Returns the newest feature level that each connected process supports, by process name.
     supported_levels: Callable[[], Mapping[str, int]] = dict
+    has_older_peers: Callable[[], bool] = lambda: False  # as during a rolling upgrade
 
     @property
     def upgrade(self) -> Upgrade:

@@ -19,7 +19,7 @@ from emporium.core.net.connection_manager import (
     build_connections,
     supported_levels,
 )
-from emporium.core.net.frames import Peer
+from emporium.core.net.frames import Peer, spoken
 from emporium.core.ops import descriptors
 from emporium.core.ops.config.number_file import follow_number
 from emporium.core.ops.config.settings import FrontendSettings
@@ -136,6 +136,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         ),
         metrics=metrics,
         supported_levels=lambda: supported_levels(connections.streams()),
+        has_older_peers=lambda: any(x.version < spoken().newest for x in connections.streams()),
         divergence=lambda: divergence.found,
         events=events,
     )

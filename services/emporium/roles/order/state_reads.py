@@ -198,10 +198,12 @@ class StateReads:
 
     def _position(self, query: ListOrdersAt | SelectOrders) -> tuple[int, str] | None:
         """The ledger position (row number, chain hash) as of which the query reads. None if the
-        query's cursor names a position that this ledger does not have."""
+        query names a position that this ledger does not have. A list's `next` has no hash."""
         ledger = self._state.orders
-        at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
-        return at if ledger.holds(*at) else None
+        if not query.position:
+            return ledger.length, ledger.chain
+        chain = ledger.chain_at(query.position)
+        return (query.position, chain) if chain and query.chain in ("", chain) else None
 
 
 def _page_limit(limit: int) -> int:

@@ -92,6 +92,7 @@ def make_frontend(
     supervised: bool = False,
     leader_only: frozenset[str] = frozenset(),
     body_bytes=2_048,
+    has_older_peers=lambda: False,
     **limits,
 ) -> Frontend:
     """A frontend that has heard everybody once."""
@@ -128,6 +129,7 @@ def make_frontend(
         about=lambda: {"role": "frontend", "id": 0},
         caches=("h:8031",),
         response_cache=response_cache or ResponseCache(),
+        has_older_peers=has_older_peers,
     )
     connections.heartbeat_all()
     clock.advance(HEARING_MS)

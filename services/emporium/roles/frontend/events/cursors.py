@@ -36,7 +36,7 @@ class CursorGone(errors.RequestError):
     slug = "cursor-invalid"
     title = "Cursor no longer valid"
 
-    def __init__(self, cursor: Cursor, remedy: str = _REREAD) -> None:
+    def __init__(self, cursor: Cursor | int, remedy: str = _REREAD) -> None:
         super().__init__(
             f"cursor {cursor} is from another store or was invalidated by a restore; {remedy}"
         )

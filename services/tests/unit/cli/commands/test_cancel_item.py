@@ -8,13 +8,14 @@ import threading
 import pytest
 
 from emporium import Client
-from emporium.admin.items import item_cancellation
+from emporium.admin.items import item_cancellation, order_search
 from emporium.admin.items.in_flight import in_flight
 from emporium.admin.items.item_users import read_users
 from emporium.cli.selection import store_client
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
 from emporium.core.replication.feature_levels.levels import NEWEST
+from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import TOKEN
 from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.sampling import sampled
@@ -376,6 +377,24 @@ def test_the_users_are_found_without_listing_the_catalog(shop, run, monkeypatch,
     """A large catalog takes longer to list than the item's orders."""
     monkeypatch.setattr(shop, "items", lambda: pytest.fail("it lists every item"))
     assert "show" in run(words)
+
+
+@pytest.mark.parametrize("words", ["orders --state confirmed", "cancel-item show --dry-run"])
+def test_a_transfer_between_pages_counts_once(shop, run, monkeypatch, words):
+    """Order 1 is on the first page of one list, and on the last page of the other."""
+    for _ in range(3):
+        shop.place_order({"show": 1})
+    monkeypatch.setattr(state_reads, "PAGE_ORDERS", 1)
+    read = order_search.read_page
+
+    def before_transfer(*arguments, **query):
+        page = read(*arguments, **query)
+        shop.place_order({"show": 1}, "friend", request_id="k" * 16, replaces=1)
+        return page
+
+    monkeypatch.setattr(order_search, "read_page", before_transfer)
+    found = run(f"{words} --json")
+    assert len(found["orders"] if "cancel" in words else found) == 3
 
 
 def test_orders_are_listed_by_item_and_state(shop, run):

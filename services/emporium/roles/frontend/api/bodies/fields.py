@@ -234,13 +234,10 @@ KEY_IN_PATH: Final = replace(KEY, name="request_id", location="path")
 KEY_IN_QUERY: Final = replace(KEY, name="request_id", location="query")
 ORDER_NUMBER: Final = Parameter[int]("number", "path", _integer(1, LAST_NUMBER), "The order number")
 AFTER_ORDER: Final = Parameter[int](
-    "after", "query", _integer(0, LAST_NUMBER), "Return orders with higher numbers", 0
+    "after", "query", _integer(0, LAST_NUMBER), "A page's `next`, or an order number", 0
 )
 BEFORE_ORDER: Final = Parameter[int](
-    "before",
-    "query",
-    _integer(0, LAST_NUMBER),
-    "Return orders with lower numbers; 0 for the newest",
+    "before", "query", _integer(0, LAST_NUMBER), "A page's `next`, or an order number; 0 for none"
 )
 ORDER_LIMIT: Final = Parameter[int](
     "limit", "query", _integer(1, MOST_ORDERS), "The maximum number of orders", USUAL_ORDERS

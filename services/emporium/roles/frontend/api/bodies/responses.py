@@ -86,7 +86,7 @@ class Order(Struct):
 
 class OrderPage(Struct):
     """A page of orders, oldest first. `watermark` is the highest order number. `next` is the
-    `after` value for the next page, or null. Also pass `at`, if the page has it."""
+    `after` value for the next page at the same instant, or null. It is not an order number."""
 
     orders: list[Order]
     watermark: int
@@ -99,6 +99,7 @@ class LedgerPage(Struct):
 
     orders: list[Order]
     next: int | None
+    at: str | UnsetType = UNSET
 
 
 class PurchaseState(Struct):

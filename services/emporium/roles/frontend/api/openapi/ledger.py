@@ -19,11 +19,10 @@ from emporium.roles.frontend.api.routes import clock, resume_sales
 
 def paths() -> Document:
     """The OpenAPI operations, by path."""
-    pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT), declared(fields.CUSTOMER)]
-    pages += [
-        ref("parameters", each) for each in ("OrderedItem", "State", "Reference", "OrderSearch")
-    ]
-    ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409)
+    shared = "Customer", "OrderedItem", "State", "Reference", "OrderSearch", "OrdersAt"
+    pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT)]
+    pages += [ref("parameters", each) for each in shared]
+    ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409, 410)
     audit = answers({200: body("The audit result", "Audit")}, 401)
     listed = {"type": "array", "items": ref("schemas", "Scenario")}
     scenarios = {

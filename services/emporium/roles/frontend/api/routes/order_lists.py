@@ -7,6 +7,8 @@ From feature level 7 on, the order group's leader applies the filters. Below tha
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Final, NamedTuple
 
+from msgspec import UNSET, UnsetType
+
 from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
 from emporium.core.contracts.messages.order_selection import (
@@ -18,12 +20,14 @@ from emporium.core.contracts.messages.order_selection import (
 )
 from emporium.core.contracts.messages.reports import ListOrdersAt, OrdersAt
 from emporium.core.contracts.messages.shop_requests import CursorInvalid
+from emporium.core.contracts.rules import order_cursors
 from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL
 from emporium.core.contracts.rules.plain_purchases import as_order
 from emporium.core.http.web.validation import Parameter, string
 from emporium.core.ops import errors
 from emporium.roles.frontend.api.bodies import fields
 from emporium.roles.frontend.api.routes.sales import ItemIds
+from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.events.cursors import PATTERN, Cursor, CursorGone
 from emporium.roles.frontend.routing import feature_level
 from emporium.roles.frontend.routing.order_reader import OrderReader, Page
@@ -48,7 +52,7 @@ AT: Final = Parameter[str](
     "at",
     "query",
     Annotated[str, string(PATTERN, "must be the `at` value of the list's first page")],
-    "The `at` of the first page, so that all pages show the same instant. It overrides `read`",
+    "The `at` of an earlier page, to read at its instant from an order number. It overrides `read`",
 )
 
 
@@ -64,20 +68,35 @@ class Listed(NamedTuple):
     at: str = ""
     times: Sequence[tuple[int | None, int | None]] = ()
 
+    def rest(self, *, plain: bool) -> tuple[int | None, str | UnsetType]:
+        """The response's `next` and `at`. The next request may reach any frontend, so `next` must
+        be a `plain` order number while a release runs that cannot unpack it."""
+        position = 0 if plain else Cursor.parse(self.at).position
+        at = (self.next and self.at) or UNSET
+        return self.next and order_cursors.pack(position, self.next), at
+
+
+def start_of(query: Mapping[str, str], cursor: Parameter[int]) -> tuple[Cursor, int]:
+    """The instant and the order number at which a page starts. Raises BadRequest."""
+    position, number = order_cursors.unpack(cursor.read(query))
+    at = Cursor.parse(AT.read(query))
+    return at if at.position else Cursor(position), number
+
 
 class OrderLister:
     """Reads the orders that a request's `FILTERS` select. The methods can make several calls to
     replicas, so use them within `single_permit`, which keeps one slot under the frontend's
     concurrency limit for all those calls."""
 
-    def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
+    def __init__(self, dependencies: FrontendDependencies, query: Mapping[str, str]) -> None:
         """Parse the filters in `query`. Raises BadRequest."""
         items = tuple(filter(None, ITEM.read(query).split(",")))
         filters = fields.CUSTOMER.read(query), items, STATE.read(query)
         search = REFERENCE.read(query), SEARCH.read(query)
         self._wanted = OrderSearch(*filters, *search) if any(search) else OrderFilter(*filters)
         self._query: type[SelectOrders] = SearchOrders if any(search) else SelectOrders
-        self._orders, self._scans = orders, bool(items or self._wanted.state or any(search))
+        self._orders = OrderReader(dependencies.cluster, dependencies.reader)
+        self._scans = bool(items or self._wanted.state or any(search))
 
     async def oldest(self, at: Cursor, after: int, limit: int, level: str = LINEARIZABLE) -> Listed:
         """Read up to `limit` matching orders with numbers above `after`, oldest first, as they were
@@ -91,11 +110,11 @@ class OrderLister:
         page = await self._ask(ListOrdersAt(after, limit, customer, *at), OrdersAt)
         return self._filtered(page, str(Cursor(page.position, page.chain)))
 
-    async def newest(self, before: int, limit: int) -> Listed:
-        """Read up to `limit` matching orders with numbers below `before` (0 for no bound), newest
-        first."""
-        if self._scans and self._has(SelectOrders):
-            return await self._select(self._query(self._wanted, before, limit, newest_first=True))
+    async def newest(self, at: Cursor, before: int, limit: int) -> Listed:
+        """Like `oldest`, for the orders below `before` (0 for no bound), newest first."""
+        if at.position or self._has(SelectOrders):
+            query = self._query(self._wanted, before, limit, *at, newest_first=True)
+            return await self._select(query)
         found, rest = await self._orders.newest(before, limit, self._wanted.customer)
         return Listed(self._matching(found), rest)
 
@@ -118,9 +137,7 @@ class OrderLister:
     ) -> Response:
         found = await self._orders.reader.ask_async("order", query, LEADER_FIRST)
         if isinstance(found, CursorInvalid):
-            raise CursorGone(
-                Cursor(query.position, query.chain), "read the list again from its first page"
-            )
+            raise CursorGone(query.position, "read the list again from its first page")
         if not isinstance(found, kind):
             raise errors.NotServing("unexpected response from the order replica")
         return found

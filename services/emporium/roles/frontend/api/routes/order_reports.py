@@ -28,7 +28,13 @@ from emporium.roles.frontend.api.bodies import fields, responses
 from emporium.roles.frontend.api.bodies.representations import order_of, timestamp
 from emporium.roles.frontend.api.bodies.response_headers import NO_STORE
 from emporium.roles.frontend.api.routes.item_export import pages
-from emporium.roles.frontend.api.routes.order_lists import AT, FILTERS, Listed, OrderLister
+from emporium.roles.frontend.api.routes.order_lists import (
+    AT,
+    FILTERS,
+    Listed,
+    OrderLister,
+    start_of,
+)
 from emporium.roles.frontend.api.routes.sales import read_figures
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.events import cursors
@@ -91,10 +97,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     async def export_orders() -> Reply:
         access.require(limits, access.READ)
         query = web.parameters("after", *FILTERS, AT.name, LIMIT.name, TITLES.name)
-        after, limit = fields.AFTER_ORDER.read(query), LIMIT.read(query)
-        lister, titled = OrderLister(orders, query), TITLES.read(query) == "true"
+        (at, after), limit = start_of(query, fields.AFTER_ORDER), LIMIT.read(query)
+        lister, titled = OrderLister(dependencies, query), TITLES.read(query) == "true"
         read = partial(read_page, lister, limit=limit, titled=titled)
-        first, first_rows = await read(AT.read(query), after)
+        first, first_rows = await read(str(at), after)
 
         async def chunks(at: str, after: int) -> AsyncIterator[bytes]:
             """The further pages. The order leader reads each while its predecessor is formatted."""

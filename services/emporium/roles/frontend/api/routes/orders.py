@@ -59,10 +59,15 @@ from emporium.roles.frontend.api.routes.order_access import (
     require_order_key,
     require_reader,
 )
-from emporium.roles.frontend.api.routes.order_lists import AT, FILTERS, REFERENCE, OrderLister
+from emporium.roles.frontend.api.routes.order_lists import (
+    AT,
+    FILTERS,
+    REFERENCE,
+    OrderLister,
+    start_of,
+)
 from emporium.roles.frontend.api.routes.purchasing import purchase_queue, submit
 from emporium.roles.frontend.dependencies import FrontendDependencies
-from emporium.roles.frontend.events.cursors import Cursor
 from emporium.roles.frontend.routing import feature_level
 from emporium.roles.frontend.routing.order_reader import OrderReader
 from emporium.roles.frontend.routing.permits import single_permit
@@ -190,18 +195,16 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
     async def list_orders() -> Reply:
         access.require(limits, access.READ)
         query = web.parameters("after", "read", "limit", AT.name, *FILTERS)
-        after, level = fields.AFTER_ORDER.read(query), fields.READ.read(query)
-        limit, lister = fields.ORDER_LIST_LIMIT.read(query), OrderLister(orders, query)
+        start, level = start_of(query, fields.AFTER_ORDER), fields.READ.read(query)
+        limit, lister = fields.ORDER_LIST_LIMIT.read(query), OrderLister(dependencies, query)
         async with single_permit():
-            page = await lister.oldest(Cursor.parse(AT.read(query)), after, limit, level)
+            page = await lister.oldest(*start, limit, level)
         viewer = Viewer.current(limits)
         listed = [viewer.view(sale) for sale in page.orders]
         of_customer = fields.CUSTOMER.name in query or REFERENCE.name in query
         audit.export_orders(limits, [order.number for order in listed], of_customer=of_customer)
-        body = responses.OrderPage(
-            listed, page.watermark, page.next, (page.next and page.at) or UNSET
-        )
-        return json_reply(body, 200, NO_STORE)
+        rest = page.rest(plain=dependencies.has_older_peers())
+        return json_reply(responses.OrderPage(listed, page.watermark, *rest), 200, NO_STORE)
 
     @routes.get("/v1/purchases/<request_id>")
     @async_route

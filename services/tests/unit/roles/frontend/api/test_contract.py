@@ -178,7 +178,7 @@ def of_carts_and_items(edition: str) -> None:
     shop.store.longest_page = 1
     ask(shop.client, "exportOrders", "limit=1")
     shop.connections.rule = lambda *_: CursorInvalid()
-    for operation in "exportOrders", "listOrders":
+    for operation in "exportOrders", "listOrders", "showLedger":
         ask(shop.client, operation, f"at=1-{'0' * 32}")
     for name, failure in (
         ("createItems", TakeConflict()),

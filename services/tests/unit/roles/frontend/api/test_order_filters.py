@@ -2,12 +2,15 @@
 
 import csv
 import random
+from functools import partial
 from itertools import product
 from urllib.parse import urlencode
 
 import pytest
 
 from emporium.core.contracts.messages.shop_requests import ORDER_STATES
+from emporium.core.contracts.rules import order_cursors
+from emporium.core.contracts.rules.limits import LAST_NUMBER
 from emporium.core.ledger import order_index, order_scan
 from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR
@@ -46,7 +49,7 @@ def busy_store(level=7):
 
 
 def pages(store, route, cursor, **query):
-    """Each page of a list."""
+    """Each page of a list, as read by a program that knows only `next`."""
     query = {name: value for name, value in query.items() if value} | {cursor: 0}
     while query[cursor] is not None:
         page = store.client.get(f"/v1/{route}?{urlencode(query)}", headers=OPERATOR).json
@@ -111,6 +114,70 @@ def place(store, item="a", **fields):
     response = store.client.post("/v1/orders", json=body, headers=headers)
     assert response.status_code == 201, response.json
     return response.json
+
+
+def guests(count=6):
+    """A store with confirmed orders of one customer, and those orders."""
+    store = WiredFrontend()
+    store.shop.operate(edit("a", stock=99))
+    return store, [place(store, customer="ada") for _ in range(count)]
+
+
+@pytest.mark.parametrize("query", [{}, {"state": "confirmed"}, {"customer": "ada"}])
+@pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
+def test_following_next_keeps_the_instant_of_the_first_page(route, cursor, step, query):
+    """Between pages, orders are replaced on both sides of the cursor."""
+    (store, orders), found = guests(), []
+    for page, old in zip(pages(store, route, cursor, limit=2, **query), (1, 6, 3), strict=False):
+        found += page
+        place(store, replaces=old)
+    assert found == orders[::step]
+
+
+@pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
+def test_at_keeps_the_instant_beside_next_or_an_order_number(route, cursor, step):
+    """`next` is an integer that JSON parsers keep exact. Without `at`, a number reads anew."""
+    store, orders = guests(3)
+
+    def get(**query):
+        return store.client.get(f"/v1/{route}?{urlencode(query)}", headers=OPERATOR)
+
+    first, rest = get(limit=1).json, orders[::step][1:]
+    store.shop.ask(cancel(2))
+    assert 0 < first["next"] <= LAST_NUMBER
+    for start in first["next"], first["orders"][0]["number"]:
+        assert get(**{cursor: start}, at=first["at"]).json["orders"] == rest
+    assert get(**{cursor: start}).json["orders"][0]["state"] == "cancelled"
+    assert len(get(**{cursor: LAST_NUMBER}).json["orders"]) == (3 if step < 0 else 0)
+    store, _ = guests(1)  # as after a restore
+    assert get(**{cursor: first["next"]}).status_code == 410
+
+
+def test_the_csv_export_continues_a_list_at_its_instant():
+    store, _ = guests(2)
+    after = store.client.get("/v1/orders?limit=1", headers=OPERATOR).json["next"]
+    place(store, replaces=2)
+    [row] = store.client.get(f"/v1/orders.csv?after={after}", headers=OPERATOR).text.splitlines()
+    assert "confirmed" in row.split(",")
+
+
+def test_pages_suit_a_frontend_of_the_previous_release_while_one_runs():
+    """It takes every `next` for an order number, and its ledger rejects `at`."""
+    store = WiredFrontend(has_older_peers=lambda: True)
+    store.shop.race(*[cart(("a", 1)) for _ in range(3)])
+    get = partial(store.client.get, headers=OPERATOR)
+    oldest, newest = get("/v1/orders?limit=1").json, get("/v1/ledger?limit=1").json
+    assert (oldest["next"], "at" in oldest, newest["next"], "at" in newest) == (1, True, 3, False)
+
+
+@pytest.mark.parametrize("number", [1, 10**7, 10**8 - 1, 10**8, 10**12])
+@pytest.mark.parametrize("later_rows", [0, 1, 6 * 10**7, 10**12])
+def test_a_cursor_of_any_size_names_its_order(number, later_rows):
+    """In a ledger that is too long, it loses only the instant."""
+    position = number + later_rows
+    cursor = order_cursors.pack(position, number)
+    assert cursor <= LAST_NUMBER
+    assert order_cursors.unpack(cursor) == (position if position < 7 * 10**7 else 0, number)
 
 
 @pytest.mark.usefixtures("short_scans")

@@ -26,12 +26,15 @@ export function inBatches(ids) {
   return starts.map((start) => ids.slice(start, start + MAX_IDS));
 }
 
+/** The store's current instant, for a list that takes several queries. A list of one order has none. */
+export const currentInstant = async () => (await callAs("read", "v1/ledger?limit=1", having("next"))).at;
+
 /** The orders that follow the number `after`: at least one more than a page, if there are that many.
  * Only those are in order and complete, because each batch is read that far. */
-async function readGuests(ids, after, signal) {
+async function readGuests(ids, after, at, signal) {
   const found = new Map();
   for (const batch of inBatches(ids)) {
-    const query = { item: batch.join(), state: "confirmed", limit: PAGE_GUESTS + 1, after };
+    const query = { item: batch.join(), state: "confirmed", limit: PAGE_GUESTS + 1, after, at };
     let read = 0;
     do {
       const { orders, next } = await callAs("read", withQuery("v1/orders", query), having("orders", "next"));
@@ -57,25 +60,28 @@ export function guestList(signal) {
   let titles = new Map(); // by item
   let after = 0;
   let last = 0;
+  let at; // the first page's instant, which later pages keep until Refresh
+  let shownAt;
   let due = 0;
   const ids = () => [...titles.keys()];
   const list = make("div", {}, make("p", { class: "empty" }, "Loading guests…"));
-  const turnTo = (number) => {
-    after = number;
+  const turnTo = (number, instant) => {
+    [after, at] = [number, instant];
     refresh();
   };
-  const [first, more] = [button("First page", () => turnTo(0)), button("Next page", () => turnTo(last))];
+  const [first, more] = [button("First page", () => turnTo(0)), button("Next page", () => turnTo(last, shownAt))];
   const pages = make("footer", { hidden: "" }, first, more);
   const exporting = guestExport(() => inBatches(ids()), signal);
   const { said, refresh } = keepLoaded(signal, async () => {
     const [asked, start] = [titles, after];
     if (!asked.size) return;
     const started = performance.now();
-    const found = await readGuests(ids(), start, signal);
+    const instant = at ?? (await currentInstant());
+    const found = await readGuests(ids(), start, instant, signal);
     due = started + REST_FACTOR * (performance.now() - started);
     const guests = orderTable(COLUMNS, found.slice(0, PAGE_GUESTS), (order) => cells(order, asked));
     patch(list, found.length ? guests : make("p", { class: "empty" }, "No confirmed guests"));
-    last = found[PAGE_GUESTS - 1]?.number;
+    [last, shownAt] = [found[PAGE_GUESTS - 1]?.number, instant];
     first.hidden = !start;
     more.hidden = found.length <= PAGE_GUESTS;
     pages.hidden = first.hidden && more.hidden;
@@ -90,7 +96,7 @@ export function guestList(signal) {
     refresh();
   };
   const body = make("div", { class: "guests" }, said, list);
-  const root = card("Guest list", body, exporting, button("Refresh", refresh));
+  const root = card("Guest list", body, exporting, button("Refresh", () => turnTo(after)));
   root.append(pages);
   return { root, show };
 }

@@ -90,7 +90,7 @@ function filterForm({ q: text, item, title, state }) {
   return { root: searchForm("Number, reference or customer", text, 128, search, name, list, states), showItem };
 }
 
-export function ordersPage({ q = "", part, item = "", title = "", state = "", before }, signal) {
+export function ordersPage({ q = "", part, item = "", title = "", state = "", before, at }, signal) {
   const [list, pages] = [make("div", {}, make("p", { class: "empty" }, "Loading orders…")), make("footer")];
   const filters = { q, part, item, title, state, before };
   const isOneItem = isId(item);
@@ -110,7 +110,7 @@ export function ordersPage({ q = "", part, item = "", title = "", state = "", be
   const { said, refresh } = keepLoaded(signal, async () => {
     if (isOneItem) await readTitles([item]);
     form.showItem(title || titleOf(item));
-    search = await findOrders(filters, showPart);
+    search = await findOrders({ ...filters, at }, showPart);
     const { orders, next, isPart } = search;
     if (orders.length) await showOrders(orders);
     else patch(list, nothing(filters));
@@ -118,10 +118,11 @@ export function ordersPage({ q = "", part, item = "", title = "", state = "", be
     const link = (text, changes) => linkTo("orders", { ...filters, part: isPart && 1, ...changes }, text, { class: "button quiet" });
     const wider = q && !isPart && link("Search all customers for this text", { part: 1, before: null });
     const similar = item && title && link("Search all items with this text", { item: null, before: null });
-    patch(pages, ...[wider, similar, before && link("Newest orders", { before: null }), next && link("Older orders", { before: next })].filter(Boolean));
+    patch(pages, ...[wider, similar, before && link("Newest orders", { before: null }), next && link("Older orders", { before: next, at: search.at })].filter(Boolean));
   });
   const selling = commandHint("Sell at the door", "The command confirms an order at once, and collects no money. The item must be on sale.");
   selling.show(hasScope("sell") ? [`buy ${isOneItem ? item : "ITEM"}:1 --customer NAME`] : []);
-  const head = pageHead(null, [heading("Orders")], exporting, button("Refresh", refresh));
+  const renew = () => (at ? go(urlOf("orders", filters), { replace: true }) : refresh());
+  const head = pageHead(null, [heading("Orders")], exporting, button("Refresh", renew));
   return [head, said, make("div", { class: "card" }, make("header", {}, form.root), list, pages), selling.root];
 }
