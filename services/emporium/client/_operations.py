@@ -362,9 +362,9 @@ class Operations(Call):
         q: str | None = None,
     ) -> list[Order]:
         """Read all orders that have a number above `after` and match the filters. `item` is an id
-        or a list of up to 25 ids, of which an order must contain one. `q` is a whole reference, or
-        a part of a customer in any letter case. The list shows one instant, unless the store is
-        below feature level 6. The call needs a token. Raises StoreError."""
+        or a list of up to 25 ids, of which an order must contain or use one. `q` is a whole
+        reference, or a part of a customer in any letter case. The list shows one instant, unless
+        the store is below feature level 6. The call needs a token. Raises StoreError."""
         items = item if item is None or isinstance(item, str) else ",".join(item)
         filters = _given(customer=customer, item=items, state=state, reference=reference, q=q)
         found: list[Order] = []

@@ -47,7 +47,7 @@ def by(column: str, value: str, session: Session) -> Result:
 
 
 def rare_item_command(session: Session) -> Result:
-    """`emporium orders --item`, which also looks for the items that use the item."""
+    """`emporium orders --item`, which also checks that the item exists."""
     run = partial(session.store.run, "orders")
     return Result(typical(partial(run, "--item", RARE)), typical(run))
 

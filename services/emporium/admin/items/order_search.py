@@ -3,12 +3,11 @@
 import csv
 import io
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from http import HTTPStatus
 from itertools import islice
 from typing import Any
 
-from emporium.admin.items.item_users import listed, read_users, users_of
 from emporium.admin.items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client
@@ -57,18 +56,6 @@ def csv_rows(store: Client, query: Mapping[str, object]) -> Iterator[dict[str, s
         if not (link := re.search(r"\?[^>]*", page.headers.get("Link", ""))):
             return
         path, columns = _CSV + link[0], rows.fieldnames
-
-
-def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
-    """For each of `items` whose stock other items use, return a warning that a search omits the
-    orders of those other items. Raises StoreError, also for an unknown item."""
-    known = [store.lookup(item).item for item in items]
-    users = users_of(known, read_users(store, known))
-    return {
-        item: f"orders that only use {item} are not included; it is used by {listed(names)}"
-        for item in known
-        if (names := [name for name, used in users.items() if item in used])
-    }
 
 
 def newest_orders(

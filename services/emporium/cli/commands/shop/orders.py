@@ -3,10 +3,10 @@
 import argparse
 import json
 
-from emporium.admin.items.order_search import indirect_orders, newest_orders
+from emporium.admin.items.order_search import newest_orders
 from emporium.cli.selection.options import add_routes, is_remote
 from emporium.cli.selection.store_client import idempotency_key, nonempty_text, operator_of
-from emporium.cli.shared import item_changes, shop_output
+from emporium.cli.shared import shop_output
 from emporium.cli.shared.amounts import decimals_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, item_id
@@ -61,7 +61,7 @@ def register(commands: Commands) -> None:
         "--item",
         type=item_id,
         action="append",
-        help="list only orders with a line of this item; repeatable (default: all items)",
+        help="list only orders of this item, or of items that use it; repeatable (default: all)",
     )
     parser.add_argument(
         "--state", choices=ORDER_STATES, help="list only orders in this state (default: all states)"
@@ -89,7 +89,8 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     if key:
         raise CommandLineError("--key needs an order NUMBER")
     with operator_of(arguments) as store:
-        item_changes.warn(indirect_orders(store, items).values())
+        for item in items:
+            store.lookup(item)  # fails for an unknown item
         orders = newest_orders(store, arguments.last, filters, console.progress)
         decimals = decimals_of(store)
     if arguments.json:

@@ -6,7 +6,7 @@ after a timeout only once. A list query is never retried after a timeout: it may
 is expensive, and would then slow down every replica.
 """
 
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from functools import partial
@@ -23,6 +23,7 @@ from emporium.core.contracts.messages.catalog_requests import (
     ItemFound,
     ItemList,
     ItemMissing,
+    ItemView,
     QueryItem,
     QueryTopic,
 )
@@ -129,6 +130,18 @@ class Reader:
         """Read a page of search results, which are never cached. Raises the same errors as
         `item`."""
         return await self._read("", SearchCache(""), query, query.read)
+
+    async def users(self, used: Iterable[str], level: str = LINEARIZABLE) -> list[ItemView]:
+        """Read all items that use any of these items. Raises the same errors as `item`."""
+        names, users, after = tuple(sorted(used)), list[ItemView](), ""
+        while names:
+            page = await self.ask_async(CATALOG, ListUsers(names, level, after), level)
+            if not isinstance(page, ItemList):
+                raise errors.NotServing("the catalog returned no result")
+            users += page.items
+            if not (after := page.next):
+                break
+        return users
 
     def drop_copies(self, item: str) -> bool:
         """Drop the cache entries that contain the item, and return whether there were any. A later

@@ -11,17 +11,15 @@ from msgspec import Struct
 
 from emporium.core.contracts.messages.catalog_requests import (
     FindOutcome,
-    ItemList,
     NoOutcome,
     StockTaken,
     TakeRefused,
 )
-from emporium.core.contracts.messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
+from emporium.core.contracts.messages.reports import ItemFigures, ReadSales, SalesReport
 from emporium.core.contracts.preview.prediction import Item
 from emporium.core.contracts.preview.preview import affecting_users, needing_orders, preview
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL
-from emporium.core.contracts.rules.limits import LINEARIZABLE
 from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.core.http.web import access, web
 from emporium.core.http.web.loop_routes import async_route
@@ -37,7 +35,7 @@ from emporium.roles.frontend.api.routes.item_export import pages
 from emporium.roles.frontend.api.routes.sales import read_figures
 from emporium.roles.frontend.dependencies import FrontendDependencies
 from emporium.roles.frontend.routing.permits import single_permit
-from emporium.roles.frontend.routing.reading import LEADER_FIRST, Reader
+from emporium.roles.frontend.routing.reading import LEADER_FIRST
 
 ROUTE: Final = "/v1/item-preview"
 _BATCHES: Final = ("create", "change")
@@ -71,8 +69,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             if repeated := new & (await read_items(dependencies, new)).keys():
                 raise errors.BadRequest("item", f"item {min(repeated)} already exists")
             items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
-            users = await _users(reader, affecting_users(items, created + edits))
-            users = {name: each for name, each in users.items() if name not in items}
+            views = await reader.users(affecting_users(items, created + edits))
+            users = {x.item: Item(item_fields(x)) for x in views if x.item not in items}
             others = {name for each in users.values() for name in each["uses"] or ()}
             found = await read_items(dependencies, others - items.keys())
             users |= await _read(dependencies, {*needing_orders(users, items, edits)}, level)
@@ -136,16 +134,3 @@ async def _read(
                 item = Item(item_fields(each))
                 items[name] = Item(item.fields, sold[name][0] + item["held"]) if sold else item
     return items
-
-
-async def _users(reader: Reader, used: Iterable[str]) -> dict[str, Item]:
-    """List the items that use any of these items, without their sales figures."""
-    names, users, after = tuple(sorted(used)), dict[str, Item](), ""
-    while names:
-        page = (await reader.search(ListUsers(names, LINEARIZABLE, after))).answer
-        if page is None or not isinstance(page.value, ItemList):
-            raise errors.NotServing("the catalog returned no result")
-        users |= {each.item: Item(item_fields(each)) for each in page.value.items}
-        if not (after := page.next):
-            break
-    return users

@@ -7,7 +7,7 @@ From feature level 7 on, the order group's leader applies the filters. Below tha
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Final, NamedTuple
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, UnsetType, structs
 
 from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.contracts.messages.events import OrderStatus
@@ -34,7 +34,10 @@ from emporium.roles.frontend.routing.order_reader import OrderReader, Page
 from emporium.roles.frontend.routing.reading import LEADER_FIRST
 
 ITEM: Final = Parameter[str](
-    "item", "query", ItemIds, "Return orders with a line of any of these comma-separated items"
+    "item",
+    "query",
+    ItemIds,
+    "Return orders of these comma-separated items, or of items that use them",
 )
 STATE: Final = Parameter[str]("state", "query", OrderStatus, "Return orders in this state")
 REFERENCE: Final = Parameter[str](
@@ -96,12 +99,14 @@ class OrderLister:
         self._wanted = OrderSearch(*filters, *search) if any(search) else OrderFilter(*filters)
         self._query: type[SelectOrders] = SearchOrders if any(search) else SelectOrders
         self._orders = OrderReader(dependencies.cluster, dependencies.reader)
+        self._used = items  # until `_add_users` has read the items that use them
         self._scans = bool(items or self._wanted.state or any(search))
 
     async def oldest(self, at: Cursor, after: int, limit: int, level: str = LINEARIZABLE) -> Listed:
         """Read up to `limit` matching orders with numbers above `after`, oldest first, as they were
         at the ledger position `at`. Position 0 is the newest, and only then does the read
         consistency `level` apply. Raises CursorGone."""
+        await self._add_users(level)
         customer = self._wanted.customer
         if not at.position and (level == LOCAL or not self._has(ListOrdersAt)):
             return self._filtered(await self._orders.page(after, limit, level, customer))
@@ -112,6 +117,7 @@ class OrderLister:
 
     async def newest(self, at: Cursor, before: int, limit: int) -> Listed:
         """Like `oldest`, for the orders below `before` (0 for no bound), newest first."""
+        await self._add_users()
         if at.position or self._has(SelectOrders):
             query = self._query(self._wanted, before, limit, *at, newest_first=True)
             return await self._select(query)
@@ -120,9 +126,17 @@ class OrderLister:
 
     async def with_times(self, at: Cursor, after: int, limit: int) -> Listed:
         """Like `oldest`, but also reads the `times` if the feature level allows that."""
+        await self._add_users()
         if self._has(SelectOrders):
             return await self._select(self._query(self._wanted, after, limit, *at))
         return await self.oldest(at, after, limit)
+
+    async def _add_users(self, level: str = LINEARIZABLE) -> None:
+        """Add a room's tickets to the filter. Their seats follow their current `uses`, so the
+        catalog decides, and not the `uses` in an order's ledger row."""
+        if users := [each.item for each in await self._orders.reader.users(self._used, level)]:
+            self._wanted = structs.replace(self._wanted, items=(*self._used, *users))
+        self._used = ()
 
     def _has(self, query: type[SelectOrders | ListOrdersAt]) -> bool:
         return feature_level.known_enabled(self._orders.cluster, query.min_level)

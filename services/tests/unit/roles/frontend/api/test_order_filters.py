@@ -12,6 +12,7 @@ from emporium.core.contracts.messages.shop_requests import ORDER_STATES
 from emporium.core.contracts.rules import order_cursors
 from emporium.core.contracts.rules.limits import LAST_NUMBER
 from emporium.core.ledger import order_index, order_scan
+from emporium.roles.catalog.items import inventory
 from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.restarts import restarted
@@ -185,7 +186,7 @@ def test_a_cursor_of_any_size_names_its_order(number, later_rows):
 def test_a_search_by_reference_item_or_state_reads_only_its_own_orders(
     route, cursor, step, monkeypatch
 ):
-    """This holds even after a snapshot has been loaded. The hall has no orders of its own."""
+    """This holds even after a snapshot has been loaded."""
     store, decoded = WiredFrontend(level=8), []
     shop, rows = store.shop, store.shop.order_state.rows
     shop.operate(edit("a", stock=99))
@@ -202,7 +203,7 @@ def test_a_search_by_reference_item_or_state_reads_only_its_own_orders(
         ({"reference": "r-1"}, [31]),
         ({"reference": "r"}, []),
         ({"item": "ticket"}, [31, 32]),
-        ({"item": "hall"}, []),
+        ({"item": "hall"}, [31, 32]),
         ({"state": "held"}, [32]),
         ({"state": "cancelled"}, [50]),
         ({"item": "a", "state": "cancelled"}, [50]),
@@ -265,6 +266,29 @@ def test_a_download_keeps_its_instant_while_other_searches_extend_the_index(stat
         assert numbers_in(store, "orders", "after", state=state) == []
 
     assert download(store, f"state={state}&limit=1", change) == expected
+
+
+@pytest.mark.parametrize("level", [6, 8])
+def test_a_room_lists_the_orders_that_occupy_it(level, monkeypatch):
+    """Its tickets fill several pages of the catalog, and one of them moves to another room."""
+    monkeypatch.setattr(inventory, "LIST_BYTES", 1)
+    store = WiredFrontend(level=level)
+    rooms = [{"item": each, "capacity": 9, "price": 1} for each in ("hall", "annex")]
+    tickets = [{"item": each, "price": 1, "uses": {"hall": 1}} for each in ("seat", "box")]
+    store.client.post("/v1/items", json={"items": rooms + tickets}, headers=OPERATOR)
+    for items in ["seat"], ["a"], ["box", "seat"], ["hall"], ["box"]:
+        store.shop.ask(cart(*[(each, 1) for each in items]))
+
+    def expect(item, numbers):
+        for route, cursor, step in DIRECTIONS:
+            assert numbers_in(store, route, cursor, item=item, limit=2) == numbers[::step]
+        assert numbers_in(store, "orders", "after", item=item, read="local") == numbers
+        assert sorted({int(row["order"]) for row in download(store, f"item={item}")}) == numbers
+
+    expect("hall", [1, 3, 4, 5])
+    store.client.patch("/v1/items/box", json={"uses": {"annex": 1}}, headers=OPERATOR)
+    expect("hall", [1, 3, 4])
+    expect("annex,a", [2, 3, 5])
 
 
 def test_the_csv_export_can_have_the_titles_as_text():

@@ -72,11 +72,11 @@ export function itemPage({ id }, signal) {
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
     const [entry] = await readEntries([id]);
-    const { status, lackingSeats } = entry;
+    const { lackingSeats } = entry;
     if (signal.aborted) return;
     item = entry.item;
     entitle(title, item.title);
-    patch(facts, ...badges(entry), ...(status[0] === "shared" ? [] : [linkTo("orders", { item: id }, "Its orders")]));
+    patch(facts, ...badges(entry), linkTo("orders", { item: id }, "Its orders"));
     const unchecked = !isChecked(entry) && (item.uses || item.on_sale === false) ? [UNCHECKED] : [];
     patch(seats, ...[...lackingSeats.map(shortfall), ...unchecked].map(warning));
     patch(figures, ...tiles(entry, room.revenue(entry)));

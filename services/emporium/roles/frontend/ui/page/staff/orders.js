@@ -49,7 +49,7 @@ function nothing({ q, item, title, state, before }) {
   return empty(
     "No orders match",
     q && paragraph("Enter an order number, a whole reference, or a part of a customer."),
-    (item || title) && paragraph(`${ITEM_HINT} A room's orders are in the guest list on its page.`),
+    (item || title) && paragraph(ITEM_HINT),
   );
 }
 
