@@ -12,9 +12,7 @@ from typing import Final, NamedTuple
 
 from emporium.admin.items.in_flight import in_flight
 from emporium.admin.items.order_chains import OrderChains
-from emporium.admin.items.order_search import Progress, csv_rows, scan
-from emporium.admin.items.responses import require_field
-from emporium.client._paths import path_to
+from emporium.admin.items.order_search import Progress, csv_rows, scan, state_times
 from emporium.client.http_client import Client, Line, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, Order, order_from
 from emporium.client.outcomes import OrderOutcome
@@ -125,9 +123,7 @@ class ItemCancellation:
     def _times(self, number: int) -> dict[str, str]:
         """The times at which an order that has ended was confirmed and cancelled, by state."""
         if number not in self._histories:
-            response = self._store.get(path_to("/v1/orders/{}/history", number))
-            require_field(response, "history", f"order {number}")
-            self._histories[number] = {each["state"]: each["at"] for each in response["history"]}
+            self._histories[number] = state_times(self._store, number)
         return self._histories[number]
 
     def _reductions(self, chains: OrderChains) -> Iterator[tuple[Order, int]]:

@@ -47,6 +47,13 @@ def scan(
         progress(f"Searching the orders: {left:,} left")
 
 
+def state_times(store: Client, number: int) -> dict[str, str]:
+    """The time at which an order entered each of its states so far. Raises StoreError."""
+    response = store.get(path_to("/v1/orders/{}/history", number))
+    require_field(response, "history", f"order {number}")
+    return {each["state"]: each["at"] for each in response["history"]}
+
+
 def csv_rows(store: Client, query: Mapping[str, object]) -> Iterator[dict[str, str]]:
     """Yield rows of `/v1/orders.csv`, which unlike the lists has the orders' times. No request is
     retried, so the rows end early if a page fails."""

@@ -7,6 +7,7 @@ from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
 
+from emporium.admin.items.order_search import state_times
 from emporium.cli.selection.advice import complete
 from emporium.cli.selection.options import add_routes, use_of
 from emporium.cli.selection.store_client import (
@@ -24,6 +25,7 @@ from emporium.cli.shared.shop_output import print_order
 from emporium.client.http_client import Line, Refused, Unknown
 from emporium.client.outcomes import OrderOutcome
 from emporium.client.responses import MALFORMED_STATUSES
+from emporium.core.contracts.messages.events import CONFIRMED, EXPIRED
 from emporium.core.contracts.rules.attributes import EXTENDED_CART_ATTRIBUTES
 from emporium.core.contracts.rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
 from emporium.core.contracts.rules.prices import format_price
@@ -59,7 +61,8 @@ def register(commands: Commands) -> None:
         "--hold",
         type=whole_number(1, MAX_HOLD_SECONDS),
         metavar="SECONDS",
-        help="hold the items this long, awaiting `emporium confirm` (default: buy immediately)",
+        help="hold the items this long, awaiting `emporium confirm` (default: buy immediately,"
+        " or keep the deadline of a replaced hold)",
     )
     parser.add_argument(
         "--key",
@@ -136,11 +139,13 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
         lines = [Line(item, n, minor_units(price, decimals)) for item, n, price in arguments.lines]
         if replaced:
             arguments.replaces = order_number(store, replaced, decimals, arguments.key)
+        hold, options = arguments.hold, values_of(arguments, EXTENDED_CART_ATTRIBUTES)
+        # Unlike the state, the history gives a repeated command the same request.
+        if (old := arguments.replaces) and not hold and CONFIRMED not in state_times(store, old):
+            hold, options["keep_deadline"] = MAX_HOLD_SECONDS, True
         try:
-            outcome = store.place_order(
-                *(lines, arguments.customer or "", arguments.hold, arguments.key),
-                **values_of(arguments, EXTENDED_CART_ATTRIBUTES),
-            )
+            customer = arguments.customer or ""
+            outcome = store.place_order(lines, customer, hold, arguments.key, **options)
         except KeyboardInterrupt:
             Console(sys.stderr).line(
                 complete("The order may have been placed; see `emporium orders`.")
@@ -203,6 +208,8 @@ def _report(
 def _hint(refused: Refused) -> str:
     if refused.replaced_by:
         return f"see `emporium orders {refused.replaced_by}`"
+    if refused.state == EXPIRED:
+        return "to hold its items again, run `emporium buy --replaces NUMBER --hold SECONDS`"
     if refused.reason == "customer_required":
         return "pass --customer ID"
     field = refused.detail.partition(" ")[0]

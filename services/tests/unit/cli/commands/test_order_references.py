@@ -90,3 +90,21 @@ def test_an_order_is_named_in_exactly_one_way(shop, run, words):
     except SystemExit:  # the parser itself has rejected the command line
         assert words.startswith("cancel")
     assert shop.live() == [("confirmed", {"show": 1})]
+
+
+@pytest.mark.parametrize("old", ["--replaces 1", "--replaces-reference pay-1"])
+def test_the_replacement_of_a_hold_keeps_its_deadline_and_is_safe_to_repeat(shop, run, old):
+    deadline = shop.place_order({"show": 2}, "ada", 60, reference="pay-1").expires_at
+    shop.wired.wait(10_000)
+    for _ in range(2):
+        order = run(f"buy show {old} --customer eve --key {KEY} --json")
+        assert (order["number"], order["state"], order["expires_at"]) == (2, "held", deadline)
+
+
+def test_only_a_new_hold_replaces_an_expired_hold(shop, run):
+    """Otherwise a transfer that comes a moment late would confirm the unpaid order."""
+    shop.place_order({"show": 2}, "ada", 60)
+    shop.wired.wait(61_000)
+    assert "--hold" in run("buy show:2 --replaces 1 --customer eve", 1)
+    assert shop.live() == []
+    assert run("buy show:2 --replaces 1 --hold 60 --json")["state"] == "held"
