@@ -5,10 +5,10 @@ The tickets that use the hall still sell.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import Final
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import Any, Final
 
-from emporium.core.contracts.rules.attributes import ItemAttributes
+from emporium.core.contracts.rules.attributes import ItemAttributes, is_room
 from emporium.core.contracts.rules.text import listed
 
 WINDOW: Final = ("sale_starts_at", "sale_ends_at")
@@ -43,3 +43,24 @@ def still_selling(
             f" {listed([*map(label, names)])}; to stop them, {advice}"
         )
         yield [used, *names], text
+
+
+def idle_windows(
+    items: Mapping[str, Mapping[str, Any]], changes: Sequence[Mapping[str, Any]]
+) -> Iterator[tuple[int, str]]:
+    """Yield a change's position and field for each new sale time that seems to be meant for the
+    users of an item that is not on sale: one of them could sell outside it, or the item is a room
+    without a price or users. `items` has the changed items and their users, in their JSON form."""
+    after = {**items, **{x["item"]: {**items.get(x["item"], {}), **x} for x in changes}}
+    users = defaultdict(list)
+    for each in after.values():
+        for used in each.get("uses") or ():
+            users[used].append(each)
+    for at, change in enumerate(changes):
+        old, new = items.get(name := change["item"], {}), after[name]
+        awaits_tickets = new.get("price") == 0 and is_room(new.get("capacity"), new.get("uses"))
+        for field, widest in zip(WINDOW, (min, max), strict=True):
+            if (time := new.get(field)) and time != old.get(field) and new.get("on_sale") is False:
+                times = [each.get(field) for each in users[name]]
+                if (not all(times) or widest(time, *times) != time) if times else awaits_tickets:
+                    yield at, field

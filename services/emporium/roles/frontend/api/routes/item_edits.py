@@ -19,11 +19,17 @@ from emporium.core.contracts.messages.catalog_requests import (
 )
 from emporium.core.contracts.messages.offers import ReadOffers
 from emporium.core.contracts.messages.reports import ItemFigures
-from emporium.core.contracts.messages.shop_requests import EditItems, ItemEdit, ItemsWritten
+from emporium.core.contracts.messages.shop_requests import (
+    CreateItems,
+    EditItems,
+    ItemEdit,
+    ItemsWritten,
+)
 from emporium.core.contracts.rules.attributes import EARLIER_SALES_LEVEL
 from emporium.core.contracts.rules.extended import attributes_of, batch_of, edited_values, editing
 from emporium.core.contracts.rules.item_rules import first_problem
 from emporium.core.contracts.rules.shop_limits import MAX_EDITED_ITEMS
+from emporium.core.contracts.rules.still_selling import WINDOW, idle_windows
 from emporium.core.contracts.rules.supply_rules import DEDUCT, starts_deducting
 from emporium.core.ops import errors
 from emporium.core.ops.random_ids import new_request_id
@@ -96,6 +102,31 @@ async def check(
             return Deductions()
         will_fail = await _will_fail(dependencies, write.items)
     return Deductions(after=deducting) if will_fail else Deductions(before=deducting)
+
+
+async def check_windows(
+    dependencies: FrontendDependencies,
+    write: ChangeItem | CreateItems | EditItems,
+    *,
+    is_batch: bool,
+) -> None:
+    """Reject a write with one of the `idle_windows`. Raises BadRequest and NotServing."""
+    changes = [*map(json_of, [write] if isinstance(write, ChangeItem) else write.items)]
+    if not (names := {each["item"] for each in changes if any(map(each.get, WINDOW))}):
+        return
+    async with single_permit():
+        items = await read_items(dependencies, names)
+        items |= {each.item: item_fields(each) for each in await dependencies.reader.users(names)}
+        idle = next(idle_windows(items, changes), None)
+        if idle is None or await _is_used(dependencies, write.request_id):
+            return
+    at, name = idle
+    field = f"items[{at}].{name}" if is_batch else name
+    raise errors.BadRequest(
+        field,
+        f"{field} stops only direct orders, and {changes[at]['item']} is not on sale; set it on the"
+        " tickets that use the item, or also set on_sale",
+    )
 
 
 async def _is_used(dependencies: FrontendDependencies, key: str) -> bool:

@@ -96,11 +96,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         known = (*validation.field_names(fields.NewItem), "items")
         document = write_requests.batch_document(limits, "items", *known)
         creation = write_requests.new_items(key, document)
-        items, repeated, headers = _write(
-            dependencies, creation, started, is_batch="items" in document
-        )
+        is_batch = "items" in document
+        run_blocking(item_edits.check_windows(dependencies, creation, is_batch=is_batch))
+        items, repeated, headers = _write(dependencies, creation, started, is_batch=is_batch)
         status = 200 if repeated else 201
-        if "items" in document:
+        if is_batch:
             return web.answer(responses.WrittenItems(items), status, headers)
         return web.answer(items[0], status, headers | {"Location": f"/v1/items/{items[0].item}"})
 
@@ -145,6 +145,7 @@ def _edit(
     if KEY_HEADER not in request.headers and any(each.restock for each in edits):
         detail = f"{KEY_HEADER} is required with restock, so that a retry does not add twice"
         raise errors.BadRequest(KEY_HEADER, detail)
+    run_blocking(item_edits.check_windows(dependencies, write, is_batch=is_batch))
     deductions = run_blocking(item_edits.check(dependencies, write, bodies, is_batch=is_batch))
     item_edits.deduct(dependencies, deductions.before)
     items, _, headers = _write(dependencies, write, started, is_batch=is_batch)
