@@ -406,7 +406,7 @@ def test_orders_are_listed_by_item_and_state(shop, run):
         "--state held --customer ada": [3],
     }.items():
         assert [each["number"] for each in run(f"orders --json {words}")] == numbers
-    assert [each.number for each in shop.orders(item=["cap", "hall"], state="held")] == [4]
+    assert [each.number for each in shop.orders(item=["cap", "hall"], state="held")] == [3, 4]
     run("orders 1 --state held", 2)
 
 

@@ -12,6 +12,8 @@ from emporium.core.contracts.messages.shop_requests import ORDER_STATES
 from emporium.core.contracts.rules import order_cursors
 from emporium.core.contracts.rules.limits import LAST_NUMBER
 from emporium.core.ledger import order_index, order_scan
+from emporium.core.ops.version import VERSION
+from emporium.core.replication import wire
 from emporium.roles.catalog.items import inventory
 from emporium.roles.order import state_reads
 from tests.support.in_memory.frontend import OPERATOR
@@ -171,6 +173,11 @@ def test_pages_suit_a_frontend_of_the_previous_release_while_one_runs():
     assert (oldest["next"], "at" in oldest, newest["next"], "at" in newest) == (1, True, 3, False)
 
 
+def test_a_later_release_recognizes_the_processes_of_0_8_0():
+    """They speak message version 14. `has_older_peers` has no other evidence."""
+    assert VERSION == "0.8.0" or wire.NEWEST_MESSAGE_VERSION > 14
+
+
 @pytest.mark.parametrize("number", [1, 10**7, 10**8 - 1, 10**8, 10**12])
 @pytest.mark.parametrize("later_rows", [0, 1, 6 * 10**7, 10**12])
 def test_a_cursor_of_any_size_names_its_order(number, later_rows):
@@ -273,8 +280,8 @@ def test_a_room_lists_the_orders_that_occupy_it(level, monkeypatch):
     """Its tickets fill several pages of the catalog, and one of them moves to another room."""
     monkeypatch.setattr(inventory, "LIST_BYTES", 1)
     store = WiredFrontend(level=level)
-    rooms = [{"item": each, "capacity": 9, "price": 1} for each in ("hall", "annex")]
-    tickets = [{"item": each, "price": 1, "uses": {"hall": 1}} for each in ("seat", "box")]
+    rooms = [{"item": each, "stock": 9, "price": 1} for each in ("hall", "annex")]
+    tickets = [{"item": x, "price": 1, "stock": 9, "uses": {"hall": 1}} for x in ("seat", "box")]
     store.client.post("/v1/items", json={"items": rooms + tickets}, headers=OPERATOR)
     for items in ["seat"], ["a"], ["box", "seat"], ["hall"], ["box"]:
         store.shop.ask(cart(*[(each, 1) for each in items]))
