@@ -7,7 +7,6 @@ from tests.browser.browsing import says
 from tests.browser.shopping import create
 from tests.browser.staff import test_staff
 from tests.browser.staff.staff import enter, follow, inspect, rows_are
-from tests.browser.staff.test_event import GUESTS, guests
 from tests.browser.staff.test_staff import new_item, order, signed_in
 
 store = test_staff.store
@@ -130,22 +129,14 @@ def test_a_guest_list_of_many_ticket_types_downloads_in_the_order_of_its_page(br
 
 
 def test_later_pages_keep_the_first_pages_instant_until_refresh(browser, store):
-    """Guests on the first and on the second page of each list transfer their tickets."""
+    """A guest on the second page transfers a ticket, whose new order belongs on the first."""
     create(store, {"item": "paged-hall", "capacity": 99, "price": 0, "on_sale": False})
     item = new_item(store, stock=99, uses={"paged-hall": 1})
     numbers = [order(store, item)["number"] for _ in range(27)]
     with signed_in(browser, store, "view=orders&item=paged-hall&state=confirmed", "read") as page:
         shows(page, *numbers[:1:-1])
-        moved = order(store, item, replaces=numbers[0])["number"]
+        order(store, item, replaces=numbers[0])
         follow(page, "Older orders")
         shows(page, numbers[1], numbers[0])
         page.get_by_role("button", name="Refresh").click()
         shows(page, numbers[1])
-        page.goto(f"{store.address}?view=item&id=paged-hall")
-        guests(page, *numbers[1:26])
-        page.route("**/v1/sales*", lambda _: None)  # a change of stock would reload the first page
-        later = order(store, item, replaces=numbers[1])["number"]
-        page.locator(GUESTS).get_by_text("Next page").click()
-        guests(page, numbers[26], moved)
-        page.locator(GUESTS).get_by_text("Refresh").click()
-        guests(page, numbers[26], moved, later)

@@ -31,8 +31,9 @@ export const currentInstant = async () => (await callAs("read", "v1/ledger?limit
 
 /** The orders that follow the number `after`: at least one more than a page, if there are that many.
  * Only those are in order and complete, because each batch is read that far. */
-async function readGuests(ids, after, at, signal) {
+async function readGuests(ids, after, signal) {
   const found = new Map();
+  const at = ids.length > MAX_IDS ? await currentInstant() : undefined;
   for (const batch of inBatches(ids)) {
     const query = { item: batch.join(), state: "confirmed", limit: PAGE_GUESTS + 1, after, at };
     let read = 0;
@@ -60,28 +61,25 @@ export function guestList(signal) {
   let titles = new Map(); // by item
   let after = 0;
   let last = 0;
-  let at; // the first page's instant, which later pages keep until Refresh
-  let shownAt;
   let due = 0;
   const ids = () => [...titles.keys()];
   const list = make("div", {}, make("p", { class: "empty" }, "Loading guests…"));
-  const turnTo = (number, instant) => {
-    [after, at] = [number, instant];
+  const turnTo = (number) => {
+    after = number;
     refresh();
   };
-  const [first, more] = [button("First page", () => turnTo(0)), button("Next page", () => turnTo(last, shownAt))];
+  const [first, more] = [button("First page", () => turnTo(0)), button("Next page", () => turnTo(last))];
   const pages = make("footer", { hidden: "" }, first, more);
   const exporting = guestExport(() => inBatches(ids()), signal);
   const { said, refresh } = keepLoaded(signal, async () => {
     const [asked, start] = [titles, after];
     if (!asked.size) return;
     const started = performance.now();
-    const instant = at ?? (await currentInstant());
-    const found = await readGuests(ids(), start, instant, signal);
+    const found = await readGuests(ids(), start, signal);
     due = started + REST_FACTOR * (performance.now() - started);
     const guests = orderTable(COLUMNS, found.slice(0, PAGE_GUESTS), (order) => cells(order, asked));
     patch(list, found.length ? guests : make("p", { class: "empty" }, "No confirmed guests"));
-    [last, shownAt] = [found[PAGE_GUESTS - 1]?.number, instant];
+    last = found[PAGE_GUESTS - 1]?.number;
     first.hidden = !start;
     more.hidden = found.length <= PAGE_GUESTS;
     pages.hidden = first.hidden && more.hidden;
@@ -96,7 +94,7 @@ export function guestList(signal) {
     refresh();
   };
   const body = make("div", { class: "guests" }, said, list);
-  const root = card("Guest list", body, exporting, button("Refresh", () => turnTo(after)));
+  const root = card("Guest list", body, exporting, button("Refresh", refresh));
   root.append(pages);
   return { root, show };
 }
