@@ -130,7 +130,7 @@ def test_a_guest_list_of_many_ticket_types_downloads_in_the_order_of_its_page(br
 
 def test_later_pages_keep_the_first_pages_instant_until_refresh(browser, store):
     """A guest on the second page transfers a ticket, whose new order belongs on the first."""
-    create(store, {"item": "paged-hall", "capacity": 99, "price": 0, "on_sale": False})
+    store.write("POST", "v1/items", {"item": "paged-hall", "capacity": 99})
     item = new_item(store, stock=99, uses={"paged-hall": 1})
     numbers = [order(store, item)["number"] for _ in range(27)]
     with signed_in(browser, store, "view=orders&item=paged-hall&state=confirmed", "read") as page:
