@@ -184,8 +184,9 @@ def test_a_customers_orders_are_paged_and_not_public(api):
         api(201, "POST orders", line(item, customer=name)) for name in (customer, "other", customer)
     )
     route = f"GET orders?customer={customer}&limit=1"
-    includes(api(200, route), orders=[first], next=first["number"])
-    includes(api(200, f"{route}&after={first['number']}"), orders=[last], next=None)
+    includes(page := api(200, route), orders=[first])
+    for after in page["next"], first["number"]:
+        includes(api(200, f"{route}&after={after}"), orders=[last], next=None)
     api(401, route, public=True)
     masked = last | {"request_id": "", "customer": None}
     assert api(200, f"GET orders/{last['number']}", public=True) == masked

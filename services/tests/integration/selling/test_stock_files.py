@@ -277,8 +277,8 @@ def test_closing_a_used_item_names_the_items_that_still_sell(shop):
     assert "warning" not in shop.load(text) + shop.load(text)
     assert "warning" not in shop.run("add-item vip~ --price 1 --stock 1 --uses hall~:1")
     assert "gig~" in shop.load("sku,price,status\nmug~,10,draft", "--yes")
+    assert "gig~, vip~" in shop.load(f"sku,on_sale,sale_starts_at\nhall~,true,{LATER}", "--yes")
     assert "gig~, vip~" in shop.run("edit-item hall~ --no-on-sale --yes")
-    assert "gig~, vip~" in shop.load(f"sku,sale_starts_at\nhall~,{LATER}", "--yes")
     assert "warning" in shop.run("add-item kid~ --price 1 --stock 1 --uses hall~:1 --yes")
     assert "warning" not in shop.run(f"edit-item kid~ --sale-starts-at {LATER}")
 
