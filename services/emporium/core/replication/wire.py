@@ -9,7 +9,7 @@ from typing import Annotated, Any, ClassVar
 
 import msgspec
 
-NEWEST_MESSAGE_VERSION = 14
+NEWEST_MESSAGE_VERSION = 15
 """The newest message version that this release supports.
 
 It is incremented when records are added. Existing records never change, and a new record is sent

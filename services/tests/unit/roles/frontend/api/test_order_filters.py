@@ -12,7 +12,6 @@ from emporium.core.contracts.messages.shop_requests import ORDER_STATES
 from emporium.core.contracts.rules import order_cursors
 from emporium.core.contracts.rules.limits import LAST_NUMBER
 from emporium.core.ledger import order_index, order_scan
-from emporium.core.ops.version import VERSION
 from emporium.core.replication import wire
 from emporium.roles.catalog.items import inventory
 from emporium.roles.order import state_reads
@@ -175,7 +174,7 @@ def test_pages_suit_a_frontend_of_the_previous_release_while_one_runs():
 
 def test_a_later_release_recognizes_the_processes_of_0_8_0():
     """They speak message version 14. `has_older_peers` has no other evidence."""
-    assert VERSION == "0.8.0" or wire.NEWEST_MESSAGE_VERSION > 14
+    assert wire.NEWEST_MESSAGE_VERSION > 14
 
 
 @pytest.mark.parametrize("number", [1, 10**7, 10**8 - 1, 10**8, 10**12])
