@@ -30,14 +30,24 @@ def choose(archive: Archive, name: str, until: int) -> str:
         )
     if name in tips:
         return name
-    if name or not tips:
-        raise NoChoice(archive, f"there is no readable history {name}".strip())
+    if not tips:
+        causes = "".join(f"; {doubt}" for doubt in archive.doubts.values())
+        raise LocalError(
+            f"{archive.url}: a store has used it, but no history is readable{causes}",
+            "repair it, or restore a backup file; to start over, archive to a new prefix",
+        )
+    if name:
+        raise NoChoice(archive, f"there is no readable history {name!r}")
     verdict = decide(None, archive, is_quiet=True)
     used = [each for each, tip in tips.items() if tip.stamp or tip.is_partial] or list(tips)
     begun = [each for each in used if _may_have_begun(tips[each], until)] or used[:1]
     if verdict.action is not Action.STOP:
         current = verdict.history or (archive.claim.history if archive.claim else used[-1])
-        return current if current in tips and _may_have_begun(tips[current], until) else begun[-1]
+        if current in tips and _may_have_begun(tips[current], until):
+            return current
+        # A history that was given up may be that of a drill, which ran while the store was down.
+        running = [each for each in begun if tips[each].complete_until >= until]
+        return ([each for each in running if each not in archive.given_up] or running or begun)[-1]
     if until and len(begun) == 1 and len(tips) == len(archive.histories):
         return begun[0]
     raise NoChoice(archive, verdict.reason)

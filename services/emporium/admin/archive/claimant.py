@@ -9,9 +9,9 @@ from emporium.admin.archive.claims import Claim
 from emporium.admin.archive.gap import Gap, gaps_of
 from emporium.admin.archive.layout import History, is_of_group
 from emporium.admin.archive.ownership import (
-    GATE,
     Action,
     Archive,
+    Row,
     Store,
     Verdict,
     decide,
@@ -23,7 +23,7 @@ from emporium.admin.archive.survey import Watch, survey
 from emporium.admin.archive.target_check import check_target
 from emporium.admin.backup.object_store import Objects, StorageError
 from emporium.core.contracts.messages.archive import ReadRows, RowPage
-from emporium.core.contracts.messages.missing_orders import PROCEDURE
+from emporium.core.contracts.messages.missing_orders import OWNER, PROCEDURE
 from emporium.core.ledger.sales import decode_row
 from emporium.core.replication import wire
 from emporium.core.replication.snapshots.proofs import ABANDONED, Proofs, RowProof
@@ -42,7 +42,7 @@ class Claimant:
     def __init__(self, source: Source, objects: Objects, place: str, watch: Watch) -> None:
         self._source, self._objects, self._place, self._watch = source, objects, place, watch
         self._owned: Archive | None = None  # as of the last decision, if that was to sell
-        self._gaps: dict[object, dict[str, Gap | None]] = {}  # by the missing rows
+        self._gaps: dict[object, dict[Row, Gap | None]] = {}  # by the missing rows
 
     def look(self) -> tuple[Archive, bool]:
         """The archive's state, and whether it is quiet. Raises LocalError."""
@@ -66,7 +66,7 @@ class Claimant:
         self._owned = archive
         # `page` was read before the claims, so none of its fences is about a later claim.
         for proof in Proofs(page.proofs).outstanding():
-            if proof.witness.startswith((GATE.witness, archive.witness)):
+            if proof.source == OWNER:
                 self._send(replace(proof, state=ABANDONED))
         return History(self._objects, archive.claim.history if archive.claim else "")
 
@@ -75,28 +75,32 @@ class Claimant:
         StorageError."""
         archive, self._owned = self._owned, None
         if archive and archive.claim and claims.read_latest(self._objects)[0] == archive.number:
-            claims.create(self._objects, archive.number + 1, replace(archive.claim, stopped=True))
+            claims.succeed(self._objects, archive.number, archive.claim, stopped=True)
 
     def _settle(self, page: RowPage) -> Archive:
         """Decide, and claim the archive if necessary. The decision is repeated after a claim,
         because the former owner may have appended rows just before it."""
-        store = Store(page.group, self._place, self._holds, page.proofs)
+        store = Store(self._holds, page.group, self._place, page.proofs)
         for _ in range(_MAX_ATTEMPTS):
             archive, is_quiet = self.look()
             verdict = decide(store, archive, is_quiet=is_quiet)
             if verdict.action is not Action.SELL:
                 raise self._stop(verdict, store, archive)
-            claim, latest = self._next_claim(archive, page), archive.claim
-            if latest and verdict.is_owner and not latest.stopped and _is_same(latest, claim):
+            claim, latest = self._next_claim(archive, store, page), archive.claim
+            is_claimed = latest and not latest.stopped and latest.history == claim.history
+            if (
+                verdict.is_owner
+                and is_claimed
+                and claim.given_up.items() <= archive.given_up.items()
+            ):
                 return archive
             check_target(self._objects)
-            claims.create(self._objects, archive.number + 1, claim)
+            claims.succeed(self._objects, archive.number, claim)
         raise StorageError(self._objects.url, "its claims keep changing")
 
-    def _next_claim(self, archive: Archive, page: RowPage) -> Claim:
+    def _next_claim(self, archive: Archive, store: Store, page: RowPage) -> Claim:
         """The store continues its group's newest branch, unless it lacks rows of that branch."""
-        latest = archive.claim
-        lacking = given_up_by(archive, self._holds, page.group)
+        latest, lacking = archive.claim, given_up_by(archive, store)
         names = (name for name in archive.histories if is_of_group(name, page.group))
         own = [History(self._objects, name) for name in names]
         newest = max(own, key=lambda each: each.branch, default=None)
@@ -114,17 +118,21 @@ class Claimant:
         )
 
     def _stop(self, verdict: Verdict, store: Store, archive: Archive) -> NotOwner:
-        """Send the catalog the proofs, which it may have lost since the last time."""
-        outstanding = [each.witness for each in Proofs(store.proofs).outstanding()]
-        if verdict.missing or GATE.witness not in outstanding:
-            for proof in proofs_of(verdict, store, archive):
+        """Send the catalog the proofs, which it may have lost since the last time. A store that
+        already has a fence, as every new group does, needs no other while it waits."""
+        if verdict.missing or all(p.source != OWNER for p in Proofs(store.proofs).outstanding()):
+            for proof in proofs_of(verdict, store.group, archive):
                 self._send(proof)
         if not verdict.missing:
             return NotOwner(verdict.reason, "waiting until it has stopped")
         if verdict.missing not in self._gaps:
-            self._gaps = {verdict.missing: gaps_of(self._objects, archive, verdict, store.holds)}
+            self._gaps = {
+                verdict.missing: gaps_of(self._objects, archive, verdict.missing, store.holds)
+            }
         gaps = self._gaps[verdict.missing]
-        names = ", ".join(f"{name} ({gap.extent})" if gap else name for name, gap in gaps.items())
+        names = ", ".join(
+            f"{name} ({gap.extent})" if gap else name for (name, *_), gap in gaps.items()
+        )
         items = [line for gap in gaps.values() if gap for line in gap.items]
         problem = f"{verdict.reason} of history {names}"
         return NotOwner(problem, "; ".join([*items, PROCEDURE]))
@@ -134,8 +142,3 @@ class Claimant:
 
     def _send(self, proof: RowProof) -> None:
         self._source(ReadRows(proof=wire.encode(proof)))
-
-
-def _is_same(latest: Claim, claim: Claim) -> bool:
-    """Whether `claim` would record nothing new."""
-    return latest.history == claim.history and claim.given_up.items() <= latest.given_up.items()

@@ -53,6 +53,7 @@ def read_latest(objects: Objects) -> tuple[int, Claim | None]:
     return number, None
 
 
-def create(objects: Objects, number: int, claim: Claim) -> None:
-    """Write a claim, unless another has its number. Raises StorageError."""
-    objects.create(key_of(number), gzip.compress(msgspec.json.encode(claim), mtime=0))
+def succeed(objects: Objects, number: int, claim: Claim, *, stopped: bool = False) -> None:
+    """Write the claim that follows claim `number`, unless another does. Raises StorageError."""
+    data = msgspec.json.encode(msgspec.structs.replace(claim, stopped=stopped))
+    objects.create(key_of(number + 1), gzip.compress(data, mtime=0))

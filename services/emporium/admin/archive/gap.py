@@ -7,10 +7,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, islice
+from pathlib import Path
 from typing import Final
 
 from emporium.admin.archive.layout import Header, History, read_header
-from emporium.admin.archive.ownership import Archive, Holds, Verdict
+from emporium.admin.archive.ownership import Archive, Holds, Row, Store, decide
 from emporium.admin.backup.object_store import Objects
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord
 from emporium.core.contracts.messages.events import ItemBatch, OrderChange
@@ -19,7 +20,6 @@ from emporium.core.contracts.rules.used_items import ordered_lines
 from emporium.core.ledger.records import change_of, order_count, places_order
 from emporium.core.ledger.sales import decode_row, decode_rows
 from emporium.core.ops.terminal import plural
-from emporium.core.replication.snapshots.rows import PAGE_ROWS
 from emporium.core.replication.wire import Unsupported
 from emporium.core.storage.row_table import RowsOfFile
 from emporium.local.errors import LocalError
@@ -41,41 +41,28 @@ class Gap:
         return "; ".join([self.extent, *self.items])
 
 
-def gap_in_table(rows: RowsOfFile, holds: Holds) -> Gap | None:
-    """The restored rows that the store lacks; None if it has them all. Raises JournalError."""
-
-    def record(number: int) -> LedgerRecord:
-        return decode_row(rows.text(number) or "")
-
-    numbers = range(1, rows.last + 1)
-    shared = _count_leading(numbers, lambda each: holds(each, record(each).chain))
-    if shared == len(numbers):
-        return None
-    last = record(len(numbers))
-    pages = (rows.after(each, PAGE_ROWS) for each in range(shared, len(numbers), PAGE_ROWS))
-    extent = _extent(record(shared + 1), last.number, order_count(last), last.stamp)
-    return Gap(extent, _items(chain.from_iterable(map(decode_rows, pages))))
-
-
 def gaps_of(
-    objects: Objects, archive: Archive, verdict: Verdict, holds: Holds
-) -> dict[str, Gap | None]:
-    """What the store lacks of each history in a verdict; None if those rows are unreadable."""
-    gaps: dict[str, Gap | None] = dict.fromkeys(row.history for row in verdict.missing)
-    for name in gaps.keys() & archive.tips.keys():
-        with contextlib.suppress(LocalError, Unsupported):
-            gaps[name] = _gap_in_history(History(objects, name), archive.tips[name], holds)
+    objects: Objects, archive: Archive, rows: Iterable[Row], holds: Holds
+) -> dict[Row, Gap | None]:
+    """What the store lacks of the history of each missing row; None if that is unreadable."""
+    gaps: dict[Row, Gap | None] = dict.fromkeys(rows)
+    for row in gaps:
+        if (tip := archive.tips.get(row.history)) and tip.chain == row.chain:
+            with contextlib.suppress(LocalError, Unsupported):
+                gaps[row] = _gap_in_history(History(objects, row.history), tip, holds)
     return gaps
 
 
-def gap_lines(objects: Objects, archive: Archive, verdict: Verdict, holds: Holds) -> list[str]:
-    """Like `gaps_of`, with a line of text for each history."""
-    gaps = gaps_of(objects, archive, verdict, holds).items()
-    return [f"History {name}: {gap or 'changes that cannot be read'}." for name, gap in gaps]
+def omissions(objects: Objects, archive: Archive, store: Store) -> dict[Row, str]:
+    """A line of text for each row whose absence keeps a store from selling beside the archive."""
+    missing = decide(store, archive, is_quiet=True).missing
+    gaps = gaps_of(objects, archive, missing, store.holds).items()
+    return {row: f"History {row.history}: {gap or 'unreadable changes'}." for row, gap in gaps}
 
 
-def holds_in(rows: RowsOfFile) -> Holds:
-    """Whether a table has a row. The result raises JournalError."""
+def holds_in(table: Path) -> Holds:
+    """Whether a file of restored rows has a row. The result raises JournalError."""
+    rows = RowsOfFile(table)
     return lambda row, chain: (
         0 < row <= rows.last and decode_row(rows.text(row) or "").chain == chain
     )

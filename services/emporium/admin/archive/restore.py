@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import IO
 
 from emporium.admin.archive.choice import choose
-from emporium.admin.archive.gap import gap_lines, holds_in
+from emporium.admin.archive.gap import holds_in, omissions
 from emporium.admin.archive.layout import BadObject, Header, History, Report
-from emporium.admin.archive.ownership import Archive, Store, decide, giving_up
+from emporium.admin.archive.ownership import Archive, Store, giving_up
 from emporium.admin.archive.survey import describe, survey
 from emporium.admin.archive.undone import undone_changes
 from emporium.admin.backup.object_store import Objects
@@ -124,13 +124,11 @@ def read_archive(
     name = choose(archive, history, until)
     check(archive.tips[name], archive.tips)
     found = read_history(objects, archive, name, scratch, warn, progress, until)
-    store = Store("", "", holds_in(RowsOfFile(found.table)))
-    verdict = decide(store, archive, is_quiet=True)
-    others = replace(verdict, missing=tuple(row for row in verdict.missing if row.history != name))
-    for line in gap_lines(objects, archive, others, store.holds):
+    omitted = omissions(objects, archive, Store(holds_in(found.table)))
+    for line in (line for row, line in omitted.items() if row.history != name):
         warn(f"the restore also omits these changes. {line}")
-    catalog = giving_up(found.backup.catalog, ((r.history, r.number) for r in verdict.missing))
-    return replace(found, backup=replace(found.backup, catalog=catalog))
+    backup = replace(found.backup, catalog=giving_up(found.backup.catalog, omitted))
+    return replace(found, backup=backup)
 
 
 def read_history(

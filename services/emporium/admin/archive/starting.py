@@ -84,7 +84,7 @@ def stopped_store(directories: Sequence[Path], place: str) -> Store:
             proofs = read_proofs(best.directory)
         else:
             proofs = first_proofs(placed_backup(best.directory, "catalog"))
-    return Store(best.group, place, lambda _row, _chain: True, proofs)
+    return Store(lambda _row, _chain: True, best.group, place, proofs)
 
 
 def place_proofs(archive: Archive | None, directory: Path, place: str) -> None:

@@ -91,49 +91,28 @@ def remedy(folder: StoreFolder) -> str:
     return f"delete nothing; run {folder.command('down')}, {force} and {folder.command('up')}"
 
 
-@dataclass(frozen=True)
-class Comparison:
-    """The result of `compare_groups`. `problems` is keyed by the name of the failed check, and
-    `advice` applies to all of them."""
-
-    catalog: GroupSurvey
-    order: GroupSurvey
-    problems: dict[str, str]
-    advice: str
-
-
 def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
     """Compare the journals of both groups. Returns findings for conflicting histories, for
     committed rows that the catalog lacks, and for each quarantined journal that could not be
     checked."""
+    if is_placed(folder, logs["catalog"]):  # the store will start from a restored state instead
+        return []
     try:
-        found = compare_groups(folder, logs)
+        return _compare_groups(folder, logs)
     except LocalError as error:
         return [Finding(COMPLETE, passed=False, detail=f"not checked: {error}")]
-    if found is None:
-        return []
-    return [
-        *(
-            Finding(name, passed=False, detail=f"{problem}; {found.advice}")
-            for name, problem in found.problems.items()
-        ),
-        *(
-            Finding(f"{log.name} skipped", passed=True, detail="; ".join(log.report.problems))
-            for log in (*found.catalog.evidence, *found.order.evidence)
-            if log.contents is None
-        ),
-    ]
 
 
-def compare_groups(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> Comparison | None:
-    """Compare the journals of both groups with each other. None if the store will start from a
-    restored state instead. Raises LocalError."""
-    if is_placed(folder, logs["catalog"]):
-        return None
+def _compare_groups(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
     catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
     histories, problems = [*catalog.histories, *order.histories], dict[str, str]()
+    skipped = [
+        Finding(f"{log.name} skipped", passed=True, detail="; ".join(log.report.problems))
+        for log in (*catalog.evidence, *order.evidence)
+        if log.contents is None
+    ]
     if not histories:
-        return Comparison(catalog, order, problems, "")
+        return skipped
     best = most_complete(histories)
     if conflict := conflict_in(histories, catalog.overruled + order.overruled):
         problems[NO_CONFLICT] = conflict
@@ -152,4 +131,7 @@ def compare_groups(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) ->
         advice = recovery_from(folder, source)
     elif not catalog.no_majority and best.is_quarantined:
         advice += f"; or, {KEEP_CURRENT}"
-    return Comparison(catalog, order, problems, advice)
+    found = (
+        Finding(name, passed=False, detail=f"{text}; {advice}") for name, text in problems.items()
+    )
+    return [*found, *skipped]

@@ -16,7 +16,7 @@ from emporium.local import https
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json
 from emporium.local.layout import Plan
-from emporium.local.place import Place, is_occupied, may_be_copy, place_of
+from emporium.local.place import Place, place_of
 
 _KEY: Final = "last_run"
 _ACKNOWLEDGE: Final = SETTINGS["order_acknowledge"].variable
@@ -53,7 +53,7 @@ def next_run(
     before = last.settings if last else {}
     now = _settings(folder, plan) | {"--restart": str(restart).lower()}
     run, original = Run(now), last.place if last else None
-    is_copy = original and may_be_copy(folder, original) and is_occupied(original)
+    is_copy = original and original != place_of(folder) and original.has_store
     if original and is_copy and now.get(_ARCHIVE) == before.get(_ARCHIVE, ""):
         raise CommandLineError(
             f"{folder.root} is a copy of {original.path}, which archives to {now[_ARCHIVE]}",

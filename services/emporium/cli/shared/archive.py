@@ -1,9 +1,8 @@
 """Connects `restore` and `verify` to a local store's archive."""
 
 import argparse
-import shlex
 
-from emporium.admin.archive.local_store import MissingChanges, expect_current_data
+from emporium.admin.archive.local_store import missing_changes
 from emporium.admin.archive.verify import verify_archive
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.inspect.findings import Finding
@@ -22,19 +21,13 @@ def archive_of(folder: StoreFolder) -> str:
     return str((read_json(folder.settings_file) or {}).get("ARCHIVE", ""))
 
 
-def store_findings(folder: StoreFolder, console: Console) -> list[Finding]:
-    """Compare a store with its archive, if it has one that can be read."""
-    if not (target := archive_of(folder)):
-        return []
-    name, command = "the store has every archived change", f"verify --archive {shlex.quote(target)}"
+def compare(target: str, folder: StoreFolder, console: Console) -> str | None:
+    """Like `missing_changes`, but after a failure, print a warning and return None."""
     try:
-        expect_current_data(target, folder)
-    except MissingChanges as error:
-        return [Finding(name, passed=False, detail=f"{error} {error.hint}")]
+        return missing_changes(target, folder)
     except LocalError as error:
         console.line(f"Warning: the data was not compared with the archive: {error}", "yellow")
-        return []
-    return [Finding(name, passed=True, detail=f"to test a restore, run `emporium {command}`")]
+        return None
 
 
 def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:

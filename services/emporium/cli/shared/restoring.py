@@ -4,7 +4,6 @@ import contextlib
 from collections.abc import Iterator
 
 from emporium.admin import audit_files
-from emporium.admin.archive.local_store import added_by
 from emporium.admin.archive.restore import read_archive
 from emporium.admin.backup import store_backup
 from emporium.admin.backup.object_store import open_target
@@ -17,23 +16,6 @@ from emporium.core.ops.terminal import plural
 from emporium.local.folder import StoreFolder
 
 
-def _confirm(folder: StoreFolder, backup: StoreBackup, console: Console, *, yes: bool) -> None:
-    """Show what the restore would add to an existing store, and ask before it adds or discards
-    changes. A script needs --yes only to discard changes."""
-    if added := added_by(folder, backup):
-        console.line(f"The restore adds to the store in {folder.root}: {added.extent}")
-        for line in added.items:
-            console.line(f"  {line}")
-    if yes:
-        return
-    if dropped := store_backup.dropped_by(folder, backup):
-        require_yes(console, "restore", f"{folder.root}: {dropped}")
-    elif added and can_ask():
-        resume = f"{folder.command('resume-sales')} after {folder.command('up')}"
-        warning = f"If a clone or a rehearsal made these changes, cancel, and run {resume}."
-        require_yes(console, "restore", warning)
-
-
 def place(
     folder: StoreFolder,
     backup: StoreBackup,
@@ -41,10 +23,19 @@ def place(
     console: Console,
     *,
     yes: bool = False,
+    added: str = "",
 ) -> None:
-    """Write the backup into the data directory, once the operator has confirmed that."""
+    """Write the backup into the data directory, once the operator has confirmed that. `added`
+    describes the changes that it brings back. A script needs `yes` only to discard changes."""
     store_backup.check_stopped(folder)
-    _confirm(folder, backup, console, yes=yes)
+    if added:
+        console.line(added)
+    if not yes and (dropped := store_backup.dropped_by(folder, backup)):
+        require_yes(console, "restore", f"{folder.root}: {dropped}")
+    elif not yes and added and can_ask():
+        resume = f"{folder.command('resume-sales')} after {folder.command('up')}"
+        warning = f"If a clone or a rehearsal made these changes, cancel, and run {resume}."
+        require_yes(console, "restore", warning)
     for line in store_backup.restore(folder, backup, modes, console.progress):
         console.line(f"  {line}")
     audit_files.record(folder, "restored", backup=backup.made)

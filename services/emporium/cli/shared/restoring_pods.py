@@ -5,8 +5,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from emporium.admin.archive.gap import gap_lines, holds_in
-from emporium.admin.archive.ownership import EVERY_ROW, Store, decide, giving_up
+from emporium.admin.archive.gap import holds_in, omissions
+from emporium.admin.archive.ownership import EVERY_ROW, Row, Store, giving_up
 from emporium.admin.archive.starting import stopped_store
 from emporium.admin.archive.survey import survey
 from emporium.admin.backup import pods, release_data, store_backup
@@ -21,7 +21,6 @@ from emporium.core.ops.errors import JournalError
 from emporium.core.ops.files import RESTORE, replace_file
 from emporium.core.storage.backup import encode_backup
 from emporium.core.storage.journal import RESTORED_ROWS
-from emporium.core.storage.row_table import RowsOfFile
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 
@@ -48,7 +47,7 @@ def replace_data(
         loss += f"\n{text}"
         # The release's own history grows until the restore stops it.
         if group := stopped_store(list(current.root.glob("replicas/catalog-?")), "").group:
-            rows.append((group[:16], EVERY_ROW))
+            rows.append(Row(group[:16], EVERY_ROW))
         for header in restored.root.glob(f"replicas/catalog-?/{RESTORE}"):
             replace_file(header, encode_backup(giving_up(backup.catalog, rows)))
     if arguments.yes:
@@ -77,23 +76,22 @@ def _loss(current: StoreFolder, backup: StoreBackup) -> str:
     return f"{text} The restore stops the store, and discards any order placed until then."
 
 
-def _archived_loss(archive: str, restored: StoreFolder) -> tuple[str, list[tuple[str, int]]]:
+def _archived_loss(archive: str, restored: StoreFolder) -> tuple[str, list[Row]]:
     """Describe what the restore gives up of the archive, which may be ahead of the volumes. Also
-    returns those histories, and the last row that was counted in each."""
-    store = Store("", "", holds_in(RowsOfFile(restored.replica("catalog-0") / RESTORED_ROWS)))
+    returns the last row that was counted in each history."""
+    store = Store(holds_in(restored.replica("catalog-0") / RESTORED_ROWS))
     try:
         with open_target(archive) as objects:
             # Other credentials or another endpoint may lead to an empty bucket of the same name.
             if not (found := survey(objects)).histories:
                 raise LocalError("no history was found")  # noqa: TRY301 - as for any other cause
-            verdict = decide(store, found, is_quiet=True)
-            gaps = gap_lines(objects, found, verdict, store.holds)
+            gaps = omissions(objects, found, store)
     except (LocalError, JournalError) as error:
         return (
             f"The archive {archive} cannot be read from this machine: {error}\nIt may have orders"
             " that the volumes lack. The store will lose them too, and sell their stock again."
-        ), [("", EVERY_ROW)]
+        ), [Row("", EVERY_ROW)]
     if not gaps:
         return f"The archive {archive} has no later changes.", []
     loss = f"The store will lose these changes in {archive}, and sell their stock again:"
-    return "\n  ".join([loss, *gaps]), [(row.history, row.number) for row in verdict.missing]
+    return "\n  ".join([loss, *gaps.values()]), list(gaps)

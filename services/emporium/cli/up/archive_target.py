@@ -6,6 +6,7 @@ import shlex
 from functools import partial
 from pathlib import Path
 
+from emporium.admin.archive import claims
 from emporium.admin.archive.choice import NoChoice
 from emporium.admin.archive.layout import Report
 from emporium.admin.archive.local_store import catalogs_of
@@ -85,7 +86,12 @@ class ArchiveCheck:
             store = stopped_store(self._catalogs(requested), place_of(folder).id)
             try:
                 read = partial(survey_in_time, target)
-                self._archive, _ = await_turn(read, store, self.watch, self._console.line)
+                self._archive, verdict = await_turn(read, store, self.watch, self._console.line)
+                if verdict.is_owner and self._archive.claim and self._archive.claim.stopped:
+                    # It sells from its first moment, so no other store may take it for stopped.
+                    with open_target(target) as objects:
+                        claims.succeed(objects, self._archive.number, self._archive.claim)
+                    self._archive, _ = await_turn(read, store, self.watch, self._console.line)
             except OwnerRunning:
                 raise
             except LocalError as error:

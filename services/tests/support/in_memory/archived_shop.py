@@ -119,6 +119,11 @@ class Shop(HasProofs):
         """Whether its leader accepts writes."""
         return self._stop()[1].rejection is None
 
+    @property
+    def stopped_by(self):
+        """The source by which `status` chooses its remedy."""
+        return self._stop()[0].source
+
     def resume_sales(self):
         _finish(self._stop()[0].resume(self, SimpleNamespace(payload=ResumeSales(dry_run=False))))
 

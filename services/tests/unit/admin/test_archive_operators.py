@@ -18,10 +18,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin.archive import source, starting, survey
+from emporium.admin.archive import claims, source, starting, survey
 from emporium.admin.archive.choice import NoChoice
 from emporium.admin.archive.ownership import Action, Store, first_proofs, proofs_at_start
 from emporium.admin.backup.object_store import StorageError
+from emporium.core.contracts.messages.missing_orders import OWNER
+from emporium.core.contracts.rules.attribute_kinds import TimeKind
 from emporium.core.replication.snapshots.proofs import Proofs
 from emporium.local.errors import LocalError
 from emporium.roles.catalog.replica import archive_feed
@@ -50,6 +52,7 @@ class Machine:
     shop: Shop | None = None
     archiver: object = None
     seen: set = field(default_factory=set)
+    is_compared: bool = False  # with its archive, at its start
 
     @property
     def orders(self):
@@ -105,7 +108,8 @@ class World:
     def poll(self, machine):
         if machine.archiver:
             machine.shop.now = self.now
-            machine.archiver.sync()
+            if machine.archiver.sync():
+                assert machine.shop.sells or not machine.is_compared
             if not machine.target.failure_rate:
                 machine.seen = self.archived(machine.target)
 
@@ -121,11 +125,15 @@ class World:
             self.count["restored by up"] += 1
         new = first_proofs(getattr(machine.state, "backup", None)) if target else ()
         proofs = machine.proofs if machine.group else new
-        store = Store(machine.group, machine.place, lambda *_: True, proofs)
+        store = Store(lambda *_: True, machine.group, machine.place, proofs)
         machine.seen = set()
         if target and machine.state:
             with contextlib.suppress(StorageError):
-                archive, _ = await_turn(store=store, report=str)
+                archive, verdict = await_turn(store=store, report=str)
+                if verdict.is_owner and archive.claim and archive.claim.stopped:
+                    claims.succeed(target, archive.number, archive.claim)
+                    archive, _ = await_turn(store=store, report=str)
+        machine.is_compared = bool(archive)
         if archive and machine.group:
             proofs = proofs_at_start(store, archive)
         if target and (archive or not machine.group):
@@ -183,8 +191,7 @@ class World:
         """The store may be killed before its archiver acts on it."""
         if machine.shop and not machine.shop.sells:
             machine.shop.resume_sales()
-            for target in self.targets:
-                self.given_up |= self.archived(target) - machine.orders
+            self.given_up |= machine.seen - machine.orders
             self.poll(machine) if self.rng.random() < 0.8 else self.kill(machine)
 
     def restore(self, machine):
@@ -259,7 +266,7 @@ class World:
         target.failure_rate = 0
         for each in self.machines:
             self.rng.choice([self.down, self.kill])(each)
-        for _ in range(4):
+        for _ in range(8):
             try:
                 if not machine.shop:
                     self.up(machine, target)
@@ -269,7 +276,10 @@ class World:
             self.pass_time(1)
             if machine.shop.sells and not machine.archiver.problem:
                 break
-            if self.rng.random() < 0.5:
+            if machine.shop.stopped_by == OWNER:
+                self.count["remedy: wait"] += 1
+                self.idle(machine)
+            elif self.rng.random() < 0.5:
                 self.count["remedy: resume-sales"] += 1
                 machine.shop.resume_sales()
                 self.given_up |= self.archived(target) - machine.orders
@@ -284,14 +294,18 @@ class World:
     def follow(self, machine, error):
         """Restore the archive, with the options that each error names."""
         target, choice = self.targets[0], {}
-        for _ in range(3):
+        for _ in range(4):
+            if error and "new prefix" in error.hint:
+                target.data.clear()
+                return
             if isinstance(error, NoChoice):
                 self.count["remedy: --history"] += 1
                 names = re.findall(r"(\w{16}-\d+): \d+ order.*complete until", str(error))
-                if not names:  # nothing is restorable, so the message says to use a new prefix
-                    target.data.clear()
-                    return
-                choice = {"history": self.rng.choice(names)}
+                choice = {
+                    "history": names[-1] if names else re.findall(r"\w{16}-\d+", str(error))[0]
+                }
+            elif error and (until := re.search(r"--until (\S+)", error.hint)):
+                choice["until"] = TimeKind().from_json(until[1])
             try:
                 self.replace(machine, self.read(target, **choice))
             except LocalError as caught:

@@ -2,12 +2,15 @@
 
 import re
 import threading
+from contextlib import nullcontext
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from emporium.admin.archive import claims, gap, restore_replica, starting, survey
 from emporium.admin.archive.layout import History
+from emporium.admin.archive.ownership import Store, proofs_at_start
 from emporium.admin.archive.verify import verify_archive
 from emporium.admin.backup.object_store import StorageError, open_target
 from emporium.core.replication.snapshots.proofs import Proofs
@@ -171,14 +174,14 @@ def test_an_outage_does_not_pass_for_a_stopped_owner(objects, clock, monkeypatch
 
 def test_a_row_that_arrives_just_before_a_claim_stops_the_claimant(objects, restore, monkeypatch):
     """The former owner was only slow."""
-    former, shop, create = old_disks(3), Shop("b", START + HOUR, restore()), claims.create
+    former, shop, create = old_disks(3), Shop("b", START + HOUR, restore()), claims.succeed
 
     def late(*arguments):
-        monkeypatch.setattr(claims, "create", create)
+        monkeypatch.setattr(claims, "succeed", create)
         former.sell_and_archive(objects)
         create(*arguments)
 
-    monkeypatch.setattr(claims, "create", late)
+    monkeypatch.setattr(claims, "succeed", late)
     assert not shop.archiver(objects).sync() and not shop.sells
 
 
@@ -191,6 +194,49 @@ def test_a_restore_gives_up_only_what_it_has_counted(objects, restore):
     shop.sell_and_archive(objects)
     assert contents(restore()) == contents(shop.state)
     assert restore(until=START + 2500).ledger.orders == 2
+
+
+def test_resuming_neither_displaces_a_running_owner_nor_gives_up_later_orders(objects, restore):
+    """The operator has counted only the owner's first order."""
+    owner, shop = successor(objects, restore()), old_disks(3)
+    shop.archiver(objects).sync()
+    shop.resume_sales()
+    owner.sell_and_archive(objects)
+    for watch in (survey.Watch(), None):
+        assert not shop.archiver(objects, watch).sync() and not shop.sells
+    shop.resume_sales()
+    assert shop.archiver(objects).sync() and shop.sells
+
+
+def test_an_earlier_time_is_not_taken_from_a_drill_that_was_given_up(objects, restore):
+    """The drill began later than the store's history of that time."""
+    successor(objects, restore(), 2)
+    (shop := old_disks(3)).archiver(objects).sync()
+    shop.resume_sales()
+    shop.sell_and_archive(objects, 4)
+    Shop("c", shop.now + HOUR, restore()).sell_and_archive(objects)
+    assert contents(restore(until=shop.now)) == contents(shop.state)
+
+
+@pytest.mark.parametrize("until", [0, START + 1000])
+def test_a_claimant_may_be_lost_before_its_first_upload(objects, restore, until):
+    """Its predecessor's history is restored, unless the claimant gave up a part of it."""
+    successor(objects, restore(until=until))
+    History(objects, B).delete()
+    for path in Path(objects.url, B).glob("*"):
+        path.rmdir()
+    with pytest.raises(LocalError, match="histories are") if until else nullcontext():
+        assert restore().ledger.orders == 3
+
+
+def test_a_start_with_the_wrong_archive_does_not_last(objects, tmp_path):
+    """The store sells again with its own archive."""
+    with open_target(str(tmp_path / "own")) as own:
+        (shop := Shop("b", START + HOUR)).sell_and_archive(own)
+        for archive, sells in ((objects, False), (own, True)):
+            store = Store(lambda *_: True, shop.group, shop.place, shop.proofs.known)
+            shop.proofs = Proofs(proofs_at_start(store, survey.survey(archive)))
+            assert shop.archiver(archive).sync() == shop.sells == sells
 
 
 def test_an_undone_store_gets_the_first_claim_of_its_archive(objects, sells, restore):

@@ -7,7 +7,7 @@ import shlex
 from functools import partial
 from pathlib import Path
 
-from emporium.admin.archive.local_store import MissingChanges, expect_current_data
+from emporium.admin.archive.local_store import missing_changes
 from emporium.admin.archive.ownership import Action
 from emporium.admin.archive.restore import add_options
 from emporium.admin.archive.starting import await_turn
@@ -15,12 +15,14 @@ from emporium.admin.archive.survey import Watch, survey
 from emporium.admin.backup import release_data, store_backup
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.unfinished import mark_if_empty, restoring, unmark
+from emporium.admin.inspect.missing_rows import recovery_from
 from emporium.cli.selection.options import KUBERNETES, Use, declare
-from emporium.cli.shared.archive import archive_of, chooses_in_archive
+from emporium.cli.shared.archive import archive_of, chooses_in_archive, compare
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, folder_of
 from emporium.cli.shared.restoring import backup_from, place
 from emporium.cli.shared.restoring_pods import replace_data
+from emporium.core.contracts.messages.missing_orders import ARCHIVE
 from emporium.core.ops.config.archive_target import is_url
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
@@ -77,9 +79,11 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
             return 0
     store_backup.check_stopped(folder)
     if _is_archive(arguments):
-        point = arguments.until, arguments.history
+        point, added = (arguments.until, arguments.history), ""
+        with contextlib.suppress(LocalError):  # `place` asks before it replaces an unreadable store
+            added = "" if arguments.until else missing_changes(source, folder)
         with restoring(folder), backup_from(source, folder, console, *point) as backup:
-            place(folder, backup, arguments.mode, console, yes=arguments.yes)
+            place(folder, backup, arguments.mode, console, yes=arguments.yes, added=added)
         target = shlex.quote(source)
     else:
         with restoring(folder):
@@ -130,12 +134,8 @@ def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: C
     """Whether `restore --if-exists` should restore the store. Raises LocalError."""
     with open_target(arguments.file, patient=True) as objects:
         if not mark_if_empty(folder):
-            try:
-                expect_current_data(objects.url, folder)
-            except MissingChanges:
-                raise
-            except LocalError as error:
-                console.line(f"Warning: the data was not compared with the archive: {error}")
+            if missing := compare(objects.url, folder, console):
+                raise LocalError(missing, recovery_from(folder, ARCHIVE))
             console.line(f"Not restoring: {folder.root} already has a store.")
             return False
         _, verdict = await_turn(partial(survey, objects), None, Watch(), console.line)

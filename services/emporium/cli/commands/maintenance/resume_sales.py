@@ -19,8 +19,8 @@ def register(commands: Commands) -> None:
     parser = commands.add_parser(
         "resume-sales",
         description="Resume the sales of a store that has stopped because orders are missing. Their"
-        " stock and order numbers are used again, and the store takes its archive from any other"
-        " owner. `emporium status` shows how to recover the orders instead.",
+        " stock and order numbers are used again. `emporium status` shows how to recover the"
+        " orders instead.",
     )
     parser.add_argument("--yes", action="store_true", help="do not ask (default: ask)")
     add_routes(parser, "operator", url=ONE_URL)
@@ -35,7 +35,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         console.line(advice.complete(text))
         return 0
     warning = (
-        f"the store may lack orders or changes of {sources}{_count(frontends)}; it would sell their"
+        f"the store lacks orders or changes of {sources}{_count(frontends)}; it would sell their"
         " stock again, and expire the holds that were confirmed only there"
     )
     if arguments.yes:
@@ -43,7 +43,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     else:
         require_yes(console, "resume-sales", warning)
     _sources(frontends, "POST")
-    console.line(f"The store accepts writes again, without the later changes of {sources}.")
+    console.line(f"The later changes of {sources} no longer stop the store's sales.")
     console.line(f"Nothing was deleted. Reconcile those orders if they are real: {PROCEDURE}.")
     return 0
 

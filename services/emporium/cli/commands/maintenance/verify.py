@@ -2,11 +2,13 @@
 
 import argparse
 import os
+import shlex
 from pathlib import Path
 
 from emporium.admin.archive.restore import add_options
 from emporium.admin.backup.verify import verify_backup
 from emporium.admin.inspect.findings import Finding
+from emporium.admin.inspect.missing_rows import recovery_from
 from emporium.admin.inspect.standalone import StandaloneFolder
 from emporium.admin.inspect.store_checks import check_standalone, check_store
 from emporium.cli.selection.options import Use, declare
@@ -14,6 +16,7 @@ from emporium.cli.selection.stored_data import data_of
 from emporium.cli.shared import archive
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands
+from emporium.core.contracts.messages.missing_orders import ARCHIVE
 from emporium.core.ops.config.archive_target import is_url
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.local.errors import CommandLineError
@@ -78,7 +81,11 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
         findings = check_standalone(folder, console.line, console.progress, every_row=every_row)
     else:
         findings = check_store(folder, console.line, console.progress, every_row=every_row)
-        findings += archive.store_findings(folder, console)
+        target = archive.archive_of(folder)
+        if target and (missing := archive.compare(target, folder, console)) is not None:
+            test = f"to test a restore, run `emporium verify --archive {shlex.quote(target)}`"
+            detail = f"{missing} {recovery_from(folder, ARCHIVE)}" if missing else test
+            findings.append(Finding("the store has every archived change", not missing, detail))
     return f"The store in {folder.root}.", findings
 
 

@@ -29,8 +29,7 @@ _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voter
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _CLAIM: Final = (
     "Check that an archiver runs and can write to its target. It claims the archive 20 s after the"
-    f" former owner's last write. If that store still runs, {OTHER_OWNER}. To take the archive from"
-    f" it instead, use resume-sales: {PROCEDURE}."
+    f" former owner's last write. If that store still runs, {OTHER_OWNER}."
 )
 _OF_MISSING_ORDERS: Final = (
     "missing_orders",

@@ -3,7 +3,7 @@
 A proof has the number and hash of a ledger row, so every replica can check it against its own rows.
 A proof comes from a witness, such as a halted replica or the archive, and may reveal that the group
 has lost committed data. The catalog service discards a proof once it finds the row in its own
-ledger, so a healthy group has no proofs.
+ledger, so a healthy group has only abandoned proofs, and usually none.
 
 Proofs are kept outside the log, so that they work at every feature level. They need no consensus,
 because the states of a proof are ordered (UNCHECKED < MISSING < ABANDONED), and a merge keeps the

@@ -105,7 +105,8 @@ class SalesStop:
 
     def take_proof(self, context: Context, request: Request) -> HeldReply:
         """Record a received `RowProof`, unless an operator has abandoned its row. The response
-        tells the sender which is the case. An archiver may abandon only the proofs of OWNER."""
+        tells the sender which is the case. A proof of OWNER is abandoned only by an archiver,
+        once the store has claimed its archive."""
         proof: RowProof = request.payload
         if (proof.source, proof.state) != (OWNER, ABANDONED):
             proof = replace(proof, state=UNCHECKED)
@@ -128,7 +129,7 @@ class SalesStop:
             return not_leader(context)
         if self._order_rows:
             return HeldReply(_NEEDS_RECOVERY)
-        missing = [each for each in self._missing if each.group]  # a new group awaits its claim
+        missing = [each for each in self._missing if each.source != OWNER]  # see `take_proof`
         sources = tuple(sorted({each.source for each in missing}))
         if sources and not request.payload.dry_run:
             proofs_of(context).merge(replace(each, state=ABANDONED) for each in missing)

@@ -3,6 +3,7 @@
 import io
 import re
 import shutil
+from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
 
@@ -361,6 +362,18 @@ def test_no_store_starts_beside_a_running_owner(up, data, tmp_path, run, monkeyp
             run("restore", objects.url, "--data", data)
         up("--archive", objects.url, code=1)
         assert archiver.sync() and shop.sells
+
+
+def test_a_stopped_owner_claims_before_it_starts(up, target, monkeypatch):
+    """Otherwise a store that starts at the same moment would not wait for it."""
+    shop = Shop()
+    shop.place = ""
+    outline = SimpleNamespace(group=shop.group, rows=0, directory=Path(target))
+    monkeypatch.setattr(starting, "outline", lambda *_: outline)
+    with open_target(target) as objects:
+        shop.sell_and_archive(objects).claimant.release()
+        up()
+        assert not survey.survey(objects).claim.stopped
 
 
 def test_the_copy_of_an_interrupted_restore_is_removed(up, data):
