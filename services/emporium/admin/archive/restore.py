@@ -265,7 +265,8 @@ def _pages(
         elif not until or stamp < until:
             hint = "nothing was changed; recover the object, for example from an earlier version"
             rest = f", or discard all later changes with --until {time_text(stamp)}"
-            raise LocalError(str(error), hint + rest * bool(stamp)) from None
+            other = ", or choose another --history; to start over, archive to a new prefix"
+            raise LocalError(str(error), hint + (rest if stamp else other)) from None
         else:
             warn(f"{error}; the restore ends before it")
     if first_later and not stamp and until < tip.origin.time:

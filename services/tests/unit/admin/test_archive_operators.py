@@ -287,7 +287,7 @@ class World:
                 self.count["remedy: restore"] += 1
                 self.down(machine)
                 self.follow(machine, None)
-        assert machine.shop.sells and not machine.archiver.problem
+        assert machine.shop and machine.shop.sells and not machine.archiver.problem
         assert self.archived(target) - self.given_up <= machine.orders
         assert keys_in("".join(self.read(target).rows.texts())) == machine.orders
 
@@ -309,6 +309,7 @@ class World:
             try:
                 self.replace(machine, self.read(target, **choice))
             except LocalError as caught:
+                LOG.warning("error: %s; %s", caught, caught.hint)
                 error = caught
             else:
                 self.given_up |= self.archived(target) - machine.orders if choice else set()
