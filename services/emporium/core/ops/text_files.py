@@ -69,6 +69,8 @@ def read_lines(path: str | Path, encoding: str = "") -> Iterator[str]:
     for data in _chunks(path):
         if (start := start or data[:4]).startswith(_WORKBOOKS):
             raise FileError(f"{path}: this is a workbook or an archive, not text; {_ADVICE}")
+        if encoding and not start.startswith(_MARKS) and _garbles_utf_8(encoding, data):
+            raise FileError(f"{path}: the text is UTF-8, not {encoding}; omit --encoding")
         try:
             text = rest + decoder.decode(data, final=not data)
         except UnicodeDecodeError as error:
@@ -90,6 +92,15 @@ def read_lines(path: str | Path, encoding: str = "") -> Iterator[str]:
             cause = f"the line has more than {MAX_LINE_CHARACTERS:,} characters"
             raise FileError(f"{path}:{number}: {cause}")
     yield rest.removesuffix(_END_OF_FILE)
+
+
+def _garbles_utf_8(encoding: str, data: bytes) -> bool:
+    """Whether `data` is UTF-8 beyond ASCII, and `encoding` makes a character of every byte."""
+    try:
+        text, size = codecs.utf_8_decode(data)
+    except UnicodeDecodeError:
+        return False
+    return len(text) < size == len(data[:size].decode(encoding, "replace"))
 
 
 def _chunks(path: str | Path) -> Iterator[bytes]:

@@ -160,6 +160,18 @@ def test_another_encoding_must_be_named(tmp_path, title, encoding, line):
     assert reader.read(path, ReadOptions(encoding=encoding)).items[1].title == title
 
 
+@pytest.mark.parametrize("encoding", ["cp1252", "latin-1", "cp1251", "mac-roman"])
+def test_utf_8_is_not_read_in_a_single_byte_encoding(tmp_path, encoding):
+    """ASCII is the same in both, and a byte order mark overrides the option."""
+    path, options = tmp_path / "f", ReadOptions(encoding=encoding)
+    path.write_text("price,name\n3,Café", "utf-8")
+    with pytest.raises(FileError, match="--encoding"):
+        reader.read(path, options)
+    for title, written in (("Cafe", "utf-8"), ("Café", "utf-8-sig"), ("Cafe»", encoding)):
+        path.write_text(f"price,name\n3,{title}", written)
+        assert reader.read(path, options).items[0].title == title
+
+
 @pytest.mark.parametrize(
     ("data", "encoding"),
     [
