@@ -48,7 +48,7 @@ EFFECTS = [
     ("still_selling", True, "lunch", SAVE, {"sale_starts_at": FUTURE}),
     ("sale_opens", False, "late", "Open sale", {}),
     ("sale_closes", False, "gig", "Close sale", {}),
-    ("rule_removed", False, "late", SAVE, {"limit_per_customer": ""}),
+    ("rule_removed", True, "late", SAVE, {"limit_per_customer": ""}),
     ("retitled", False, "gig", SAVE, {"title": MARKUP}),
     ("price_jump", True, "gig", SAVE, {"price": 1250}),
 ]

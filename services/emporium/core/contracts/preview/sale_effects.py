@@ -8,10 +8,15 @@ from emporium.core.contracts.preview.records import Effect, Kind
 from emporium.core.contracts.preview.titles import mention, mentions
 from emporium.core.contracts.rules.attribute_kinds import time_text
 from emporium.core.contracts.rules.attributes import ITEM_KINDS, ItemAttributes
-from emporium.core.contracts.rules.still_selling import RULES, WINDOW, still_selling
+from emporium.core.contracts.rules.still_selling import RULES, still_selling
 
 _JUMP: Final = 100  # the factor of a lost decimal mark
 _ABSENT: Final = Item({"on_sale": False, "price": 0}, ordered=0)  # an item before its creation
+_REMOVALS: Final = {
+    "limit_per_customer": "the limit per customer of {} is removed",
+    "sale_starts_at": "the start of the sale of {} is removed",
+    "sale_ends_at": "the end of the sale of {} is removed",
+}
 _Applies = Callable[[Item, Item], object]
 
 
@@ -57,18 +62,9 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     yield from effect(
         "sale_closes", "the sale of {} closes", lambda old, new: opens(new, old), harmful=False
     )
-    yield from effect(
-        "rule_removed",
-        "the limit per customer of {} is removed",
-        lambda old, new: old["limit_per_customer"] and not new["limit_per_customer"],
-        harmful=False,
-    )
-    yield from effect(
-        "rule_removed",
-        "the start or end of the sale of {} is removed",
-        lambda old, new: any(old[name] and not new[name] for name in WINDOW),
-        harmful=False,
-    )
+    for rule, text in _REMOVALS.items():
+        if names := [name for name, old, new in pairs if old[rule] and not new[rule]]:
+            yield Effect("rule_removed", names, text.format(mentions(names)), harmful=True)
     yield from effect(
         "retitled",
         "existing orders of {} show the new title too; add new items for a new event",
