@@ -6,12 +6,11 @@ machine. Items are not batched, because correcting one row would change the whol
 store could no longer recognize it as a retry. They are sent concurrently instead.
 """
 
-import hashlib
-import json
 import shlex
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from http import HTTPStatus
 from math import inf
 from pathlib import Path
@@ -20,10 +19,9 @@ from typing import Final
 from emporium.admin.importing.counts import NO_ID_COLUMN, UnknownIds, reject
 from emporium.admin.importing.retyped_names import adopt_stored_ids
 from emporium.admin.importing.store_items import StoreItems, has_capacity, judged
+from emporium.admin.importing.write_keys import MAX_WRITES, key_of, mark, position_of
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
 from emporium.admin.items.in_flight import in_flight
-from emporium.admin.items.responses import require_field
-from emporium.client._paths import path_to
 from emporium.client.catalog import stock_of
 from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK
@@ -31,9 +29,7 @@ from emporium.core.contracts.rules.limits import QUANTITY_LIMIT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
 
-# Each item write takes one of a frontend's threads. More writes would queue, and be rejected as
-# overload.
-_MAX_WRITES: Final = 8
+_key: Final = partial(key_of, "delivery")
 
 
 class Delivery:
@@ -96,10 +92,10 @@ class Delivery:
         """Return the writes that no earlier run has applied, without changing anything."""
         rows = sorted((each.item, self._units[each.item]) for each in writes)
         self._markers = [_key(self.name, rows), _key(rows)]
-        own, first = map(self._position, self._markers)
+        own, first = (position_of(self._client, key) for key in self._markers)
         self._reject_copy(own, first)
         self._is_resumed, pending = own < inf, []
-        for done, is_pending in enumerate(in_flight(self._is_pending, writes, _MAX_WRITES), 1):
+        for done, is_pending in enumerate(in_flight(self._is_pending, writes, MAX_WRITES), 1):
             if is_pending:
                 pending.append(writes[done - 1])
             self.on_compared(done, len(writes))
@@ -107,28 +103,19 @@ class Delivery:
         return pending
 
     def _is_pending(self, write: ItemWrite) -> bool:
-        if self._position(_key(self.name, write.item)) == inf:
+        if position_of(self._client, _key(self.name, write.item)) == inf:
             return True
         if self._send(write):  # only a retry, whose response tells whether the quantity is equal
             self.repeated.append(write.item)
         return False
 
-    def _position(self, key: str) -> float:
-        """The ledger position of the write with this idempotency key, or infinity."""
-        found = self._client.get(path_to("/v1/item-writes/{}", key))
-        require_field(found, "position", "cannot look up earlier deliveries")
-        return found["position"] or inf
-
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Restock the planned items. The checks of `plan` are repeated, because another run may
         have begun since. Raises StoreError and LocalError."""
         if plan.writes:
-            nothing = [
-                {"item": min([*self.repeated, *(x.item for x in plan.writes)]), "restock": 0}
-            ]
-            marks = (self._client.change_items(nothing, key) for key in self._markers)
-            self._reject_copy(*(each[0].commit_index for each in marks))
-        for done, _ in enumerate(in_flight(self._add, plan.writes, _MAX_WRITES), 1):
+            item = min([*self.repeated, *(each.item for each in plan.writes)])
+            self._reject_copy(*(mark(self._client, item, key) for key in self._markers))
+        for done, _ in enumerate(in_flight(self._add, plan.writes, MAX_WRITES), 1):
             progress(done, len(plan.writes))
         positions = {each.item: at for at, each in enumerate(plan.writes)}
         self.written.sort(key=lambda each: positions[each.item])
@@ -137,9 +124,9 @@ class Delivery:
     def _reject_copy(self, own: float, first: float) -> None:
         """Stop if the same quantities were first delivered under another name.
 
-        A delivery begins with two markers, which are restocks of 0 units. The key of its `own`
-        marker derives from its name and rows, and that of the `first` from the rows alone. So the
-        latter is the earlier write only if another delivery has made it.
+        A delivery begins with two markers. The key of its `own` derives from its name and rows, and
+        that of the `first` from the rows alone. So the latter is the earlier write only if another
+        delivery has made it.
         """
         if first < own and not self._is_named:
             raise LocalError(
@@ -149,16 +136,11 @@ class Delivery:
             )
 
     def _reject_repetition(self, others: list[ItemWrite]) -> None:
-        """Stop unless the repeated items merely precede the `others` of the same delivery."""
-        continues = others and (self._is_named or self._is_resumed)
-        if self.repeated and not (others or self._conflicts):
-            raise LocalError(
-                f"delivery {self.name!r} has already added all of these items",
-                "nothing was added; if the same goods have arrived again, pass a new"
-                " --delivery NAME",
-            )
-        if self._conflicts or (self.repeated and not continues):
-            lines = [f"delivery {self.name!r} has already added some of these items"]
+        """Stop if an item is repeated, unless it has its earlier quantity and the user has named
+        the delivery, or the `others` complete an interrupted run of the same rows."""
+        is_same = self._is_named or (others and self._is_resumed)
+        if self._conflicts or (self.repeated and not is_same):
+            lines = [f"delivery {self.name!r} has already added these items"]
             for kind, items in (("the same", self.repeated), ("another", self._conflicts)):
                 if items:
                     lines.append(f"with {kind} quantity: {', '.join(sorted(items))}")
@@ -188,7 +170,3 @@ class Delivery:
         if result := self._send(write):
             before = replace(result, stock=stock_of(result) - self._units[write.item])
             self.written.append(ItemWrite(write.item, {"stock": stock_of(result)}, before))
-
-
-def _key(*parts: object) -> str:
-    return f"delivery-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:32]}"

@@ -88,7 +88,7 @@ def test_counts_and_deliveries_find_a_retyped_name(shop):
     shop.load("name,price,stock\nKid's cap~,5,10")
     shop.load("name,stock\nKid\u2019s cap~,7", "--set-stock")
     shop.load("name,qty\nKid\u2019s cap~,2\nKid's cap~,1", "--add-stock --delivery caps~")
-    shop.load("name,qty\nKid\u00b4s cap~,3", "--add-stock --delivery caps~", 1)
+    shop.load("name,qty\nKid\u00b4s cap~,3", "--add-stock --delivery caps~")
     caps = [x for x in json.loads(shop.run("items --json")) if x["title"].endswith("s cap~")]
     assert [each["stock"] for each in caps] == [10]
 
