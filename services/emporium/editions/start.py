@@ -117,6 +117,7 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
         stock,
         ignored_columns=further.ignored_columns,
         price_decimals=settings.price_decimals,
+        currency=settings.currency,
         sheet=further.sheet,
         round_prices=further.round_prices,
     )

@@ -120,6 +120,7 @@ def read_item_file(
     *,
     is_import: bool = False,
     decimals: int = 2,
+    currency: str = "",
     stored_items: Callable[[], Collection[InitialItem]] = tuple,
 ) -> ItemFile:
     """Read the file that the command line names. Raises LocalError."""
@@ -141,6 +142,7 @@ def read_item_file(
         sheet=arguments.sheet or "",
         round_prices=arguments.round_prices,
         price_decimals=decimals,
+        currency=currency,
         stock_use="add" if adds else "set" if sets else "",
         time_zone=arguments.time_zone or "",
         stored_items=stored_items,

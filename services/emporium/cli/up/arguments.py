@@ -127,7 +127,8 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     except ValueError as error:  # no such edition, design or dialect
         raise CommandLineError(str(error)) from None
     decimals = _decimals(chosen.pop(_DECIMALS, ""), existing, folder)
-    items, notes = _items(arguments, edition, decimals, is_new=existing is None)
+    currency = chosen.get("CURRENCY", "")
+    items, notes = _items(arguments, edition, decimals, currency, is_new=existing is None)
     cache_mode = chosen.pop("CACHE_MODE", layout.cache_mode)
     endpoints = with_third_voters(layout.endpoints, ports.is_free)
     endpoints = with_cache(endpoints, cache_mode, ports.is_free)
@@ -201,7 +202,7 @@ def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
 
 
 def _items(
-    arguments: argparse.Namespace, edition: Edition, decimals: int, *, is_new: bool
+    arguments: argparse.Namespace, edition: Edition, decimals: int, currency: str, *, is_new: bool
 ) -> tuple[tuple[InitialItem, ...], list[str]]:
     """Return the initial items and notes for the user. No items are returned if the replicas can
     use the edition's built-in items. For an existing store, `--items` is not read, because its
@@ -212,7 +213,7 @@ def _items(
             raise CommandLineError(f"--{option} needs --items FILE")
     if path and is_new:
         if not _is_missing_table(arguments, edition):
-            found = read_item_file(arguments, edition.name, decimals=decimals)
+            found = read_item_file(arguments, edition.name, decimals=decimals, currency=currency)
             return found.items, found.summary()
         notes.append(
             f"Warning: {path} does not exist. It will be created with the edition's"

@@ -16,7 +16,7 @@ by the same rules.
 | `offers` | whether a row is for sale (`status`), and at what price (`prices`) |
 | `unused`, `harmless` | the error about the columns and sheets that nothing has read |
 | `variants` | the products and variants of a plain table |
-| `currency` | warns if the currency's decimal places differ from the store's |
+| `currency` | compares the file's currency with the store's |
 | `invalid_rows` | the report of invalid rows |
 | `workbook` | turns a workbook into text |
 | `decoration` | the notes and totals among the rows |

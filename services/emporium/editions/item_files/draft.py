@@ -50,5 +50,5 @@ class Draft(NamedTuple):
     sold_out: bool = False
     # The cells of the attributes that have no field above, such as `capacity` and `uses`.
     attributes: tuple[tuple[Attribute, FileCell], ...] = ()
-    currency: str = ""  # the value of the currency column, if the file has one
+    currency: FileCell = NO_CELL
     shares_number: bool = False  # the row's parent has a stock or capacity, which is not inherited

@@ -25,6 +25,7 @@ class ReadOptions:
     apply_discounts: bool = False
     ignored_columns: tuple[str, ...] = ()
     price_decimals: int = 2  # the decimal places of the store's prices
+    currency: str = ""  # the sign or code of the store's currency; empty if it has set none
     sheet: str = ""  # the workbook sheet to read; empty: the first sheet with a header
     round_prices: bool = False  # round prices to `price_decimals` instead of rejecting them
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock

@@ -94,6 +94,7 @@ def _parse(lines: Iterable[str], name: str, options: ReadOptions, doubts: list[s
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
         drafts = list(islice(detection.drafts(lines, options, report, doubts), limit + 1))
+        other_decimals = currency.check(drafts, options)
         items = dict(_validated(drafts, limit, options, report))
         if is_room_name(report.columns.get("uses", "")):
             _check_room_ids(drafts, items, options, report)
@@ -103,10 +104,10 @@ def _parse(lines: Iterable[str], name: str, options: ReadOptions, doubts: list[s
             _check_windows(report)
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
-    if other_currency := currency.warning(drafts, options.price_decimals):
-        report.warnings[other_currency] = []
+    if other_decimals:
+        report.warnings[other_decimals] = []
     if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
-        raise FileError("\n".join(filter(None, (_rejection(report, options), other_currency))))
+        raise FileError("\n".join(filter(None, (_rejection(report, options), other_decimals))))
     if not report.items and not (options.is_import and report.inactive):
         causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
         raise FileError(f"{name}: no items found{causes}")
@@ -140,7 +141,6 @@ def _validated(
 ) -> Iterator[tuple[int, InitialItem]]:
     if len(drafts) > limit:
         raise CellError(drafts[-1].item, f"the file has more than {limit} items")
-    amounts.check_one_currency(draft.price for draft in drafts)
     numbers = (cell.text for draft in drafts for cell in (draft.price, draft.stock))
     mark = options.decimal_mark or amounts.decimal_mark(numbers)
     stocks, is_delivery = Stocks(drafts, options, mark, report), options.stock_use == "add"
@@ -153,10 +153,7 @@ def _validated(
             _check_id(draft.item, {} if is_delivery else first_lines, retyped)
             quantity = stocks.of(draft)
             attributes = _attributes(draft, mark, options, has_stock=quantity is not None)
-            # An item with a capacity starts with that much stock. An import keeps the row's stock
-            # instead, because it detects edits by comparing it with the stock at export time.
-            is_compared = options.is_import and draft.stock.text
-            if attributes and attributes.capacity is not None and not is_compared:
+            if attributes and attributes.capacity is not None:
                 quantity = attributes.capacity
             is_a_room = attributes is not None and is_room(attributes.capacity, attributes.uses)
             # A room without a price is closed, unless its row says otherwise.

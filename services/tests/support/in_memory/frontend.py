@@ -93,6 +93,7 @@ def make_frontend(
     leader_only: frozenset[str] = frozenset(),
     body_bytes=2_048,
     has_older_peers=lambda: False,
+    currency: str = "",
     **limits,
 ) -> Frontend:
     """A frontend that has heard everybody once."""
@@ -118,6 +119,7 @@ def make_frontend(
             body_bytes, TOKEN, faults, PurchaseRate(purchases), hosts, private, **limits
         ),
         edition=find_edition(edition, dialect=dialect),
+        currency=currency,
         cluster=cluster,
         reader=reader,
         writer=Writer(cluster, permits, timeout_ms, observer.meter, checks.acknowledged, writes),

@@ -31,9 +31,9 @@ class Answer(io.StringIO):
 class Desk:
     """A store at a feature level, and the commands and routes that change its items."""
 
-    def __init__(self, path, run, monkeypatch, level=levels.NEWEST):
+    def __init__(self, path, run, monkeypatch, level=levels.NEWEST, **options):
         store = WiredStore()
-        store.wired = self.wired = WiredFrontend(level=level)
+        store.wired = self.wired = WiredFrontend(level=level, **options)
         self.client, self.path, self._run, self._patch = store.client, path, run, monkeypatch
 
     def run(self, *words, code=0):

@@ -34,6 +34,9 @@ def register(commands: Commands) -> None:
         help="decimal places of the store's currency (default: %(default)s)",
     )
     parser.add_argument(
+        "--currency", default="", metavar="SIGN", help="the store's currency (default: any)"
+    )
+    parser.add_argument(
         "--output",
         metavar="FILE",
         help="write the items to this new, normalized item file (default: print a table)",
@@ -44,7 +47,9 @@ def register(commands: Commands) -> None:
 def check_items(arguments: argparse.Namespace, console: Console) -> int:
     """Print or write the items, and report on standard error how they were read."""
     decimals = arguments.price_decimals
-    found = read_item_file(arguments, arguments.topic, decimals=decimals)
+    found = read_item_file(
+        arguments, arguments.topic, decimals=decimals, currency=arguments.currency
+    )
     if arguments.output:
         write_new(Path(arguments.output), items_as_lines(found.items, decimals))
     else:

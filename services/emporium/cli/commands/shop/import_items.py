@@ -30,7 +30,7 @@ from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
 # The warnings of `--json` list these effects, even if they are harmless.
-_LISTED_EFFECTS = ("sale_opens", "sale_closes", "rule_removed", "retitled")
+_LISTED_EFFECTS = ("sale_opens", "sale_closes", "retitled")
 _STOCK_OPTIONS = "see --set-stock for a count, or --add-stock for a delivery"
 
 
@@ -101,6 +101,7 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
             topic,
             is_import=True,
             decimals=decimals,
+            currency=cluster.get("currency", ""),
             stored_items=cache(lambda: as_file_items(StoreItems(store).all())),
         )
         status.progress(f"Comparing {len(file.items):,} items with the store")

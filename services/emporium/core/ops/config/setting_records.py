@@ -205,6 +205,7 @@ class CommonSettings:
         "course",
         "response format of the edition's own routes; stocks also has 002, and toys 003 and 004",
     )
+    currency: str = _setting(CURRENCY, "", "currency sign in the web UI, which item files must fit")
     price_decimals: int = _setting(
         whole(0, MAX_DECIMALS),
         str(DEFAULT_DECIMALS),
@@ -617,7 +618,6 @@ class CacheSettings(LeaseHolderSettings):
 class FrontendSettings(LeaseHolderSettings):
     """The settings of a frontend."""
 
-    currency: str = _setting(CURRENCY, "", "currency sign in the web UI")
     frontend_minimum: int = _setting(
         COUNT,
         "10000",

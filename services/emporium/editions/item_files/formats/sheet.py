@@ -30,7 +30,6 @@ from emporium.editions.item_files.values.amounts import could_be_one_number, rea
 SEPARATORS: Final = ",;\t|"
 MAX_COLUMNS: Final = 16_384  # as in a spreadsheet
 MAX_TABLE_CELLS: Final = 50_000_000
-_CURRENCY_KEYS: Final = ("currency", "currencycode")
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 
 
@@ -164,7 +163,6 @@ class Sheet:
         if self._merged:
             self.used.add(self._merged[0])
             self.report.columns["own limit"] = self.header[self._merged[0]]
-        self._check_currency_column()
         if (held := self.keys.get("held")) is not None:
             self.used.add(held)
             if not self.options.is_import and any(map(is_nonzero, self.distinct(held))):
@@ -242,7 +240,7 @@ class Sheet:
         on_sale, limit, held = (NO_CELL if at is None else self.cell(row, at) for at in indexes)
         extended = [each for each in EXTENDED_ITEM_ATTRIBUTES if each.name in self.fields]
         cells = tuple((each, self.field(row, each.name)) for each in extended) if extended else ()
-        currency = self.column(row, *_CURRENCY_KEYS).text.upper()
+        currency = self.column(row, "currency", "currencycode")
         return Draft(
             *draft[:5], on_sale, limit, held, other_names, attributes=cells, currency=currency
         )
@@ -308,16 +306,6 @@ class Sheet:
             if units.text and room.lower() not in NO_VALUE and ":" not in room:
                 cause = "write the units after each id, as in hall:2, or pass --column stock=NAME"
                 raise CellError(units, cause)
-
-    def _check_currency_column(self) -> None:
-        # If the user chose the price column, the currency column may describe a different price.
-        if "price" in self.options.columns:
-            return
-        first = ""
-        for cell in (self.column(row, *_CURRENCY_KEYS) for row in self.rows):
-            first = first or cell.text.upper()
-            if cell.text.upper() not in {"", first}:
-                raise CellError(cell, f"{cell.text!r} is not {first}; a store has one currency")
 
     def _check_long_rows(self) -> None:
         """Mark rows with extra values as invalid. An unquoted separator inside a value shifts the

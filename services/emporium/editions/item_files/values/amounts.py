@@ -26,7 +26,6 @@ CURRENCY: Final = (
     rf"(?i:(?<![a-z])(?:[a-z]{{0,2}}\$|(?:{'|'.join(_CODES)})(?![a-z])\.?)"
     r"|[£¥￥฿円元\u20a0-\u20c0])"
 )
-_SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
 # The other ISO 4217 codes are recognized only in capitals, because many are also words (ALL, TOP).
 # CUP and KGS are omitted, because they usually mean cups and kilograms.
 RARE_CODES: Final = "|".join(
@@ -90,22 +89,6 @@ def could_be_one_number(left: str, right: str, places: int) -> bool:
         return False
     found = readings(f"{left},{right}")
     return any(_is_integer(value.scaleb(places)) for value in found.values())
-
-
-def check_one_currency(prices: Iterable[FileCell]) -> None:
-    """Raise CellError at the first price in a second currency."""
-    seen: dict[str, FileCell] = {}
-    for cell in prices:
-        if not _PLAIN_PRICE.fullmatch(cell.text) and (names := AROUND.findall(cell.text.strip())):
-            name = max(names, key=len).lower().rstrip(".")  # "$5 CAD" is in CAD
-            seen.setdefault(_SIGNS.get(name, name), cell)
-        if len(seen) > 1:
-            first = next(iter(seen.values()))
-            raise CellError(
-                cell,
-                f"{cell.text!r} is not in the currency of {first.text!r} on line {first.line};"
-                " a store has one currency",
-            )
 
 
 def price_of(
