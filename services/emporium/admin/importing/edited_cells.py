@@ -2,15 +2,21 @@
 
 The three versions are the exported value (kept in the row's *record*, a `RowRecord` in the column
 `exported`), the value in the file, and the current value in the store.
+
+A cell that is changed back after an import looks unedited, so an import leaves a marker for every
+cell that it applies. An unedited cell with a marker conflicts. It must not apply, because the file
+may be a colleague's equal export.
 """
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from emporium.admin.importing.converted_ids import ConvertedIds
 from emporium.admin.importing.store_items import Supply, Version, Versions, has_capacity
+from emporium.admin.importing.write_keys import key_of
+from emporium.admin.items.in_flight import in_flight
 from emporium.client.catalog import ReadItem, stock_of
 from emporium.contracts.activity import InitialItem
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, json_values
@@ -24,15 +30,11 @@ from emporium.core.ledger.item_export import (
     fields_of,
     parse_record,
 )
-from emporium.editions.item_files.draft import ExportCells
 from emporium.editions.item_files.drafts import ItemFile, ItemSource
 from emporium.editions.item_files.values.amounts import readings
 
 _TEXTS: Final = ("title", "topic")
 _NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
-_NOT_EDITED: Final = (
-    "{} is as exported, so the store keeps its later change; to undo that, edit a new export"
-)
 
 
 class _Row(NamedTuple):
@@ -45,16 +47,24 @@ class _Row(NamedTuple):
 class Edits:
     """Finds the cells that were edited in an exported file. `values` has the fields to write to
     each existing item, and is empty for a file without records. `versions` has each edited item's
-    state in the store at the time of the comparison."""
+    state in the store at the time of the comparison, and `markers` the keys of its `values`."""
 
     def __init__(self, file: ItemFile, *, set_stock: bool) -> None:
         self._file, self._set_stock = file, set_stock
         self.values: dict[str, dict[str, Any]] = {}
         self.versions: Mapping[str, Version] = {}
+        self.markers: dict[str, list[str]] = {}
+        self._outdated: list[tuple[int, str, str, RowRecord]] = []  # line, item, unedited field
         self.conflicts: list[tuple[int, str]] = []
         self.warnings: dict[str, list[int]] = defaultdict(list)
 
-    def compare(self, stored: Mapping[str, ReadItem], versions: Versions, supply: Supply) -> None:
+    def compare(
+        self,
+        stored: Mapping[str, ReadItem],
+        versions: Versions,
+        supply: Supply,
+        is_marked: Callable[[str], bool],
+    ) -> None:
         """Compare the file with the store, and record the edits, conflicts and warnings."""
         if not self._file.exported:
             return
@@ -69,16 +79,22 @@ class Edits:
                 )
             elif before and cells.record is not None:
                 row = rows[item.item] = self._row(item, source, record, before)
-                if cells.stock and _is_restocked(row, before, supply):
-                    self.warnings[_NOT_EDITED.format("stock")].append(source.line)
-            elif not before and _has_two_sizes(item, cells, record):
-                cause = "stock and capacity differ; enter the size in one, and empty the other"
-                self.conflicts.append((source.line, f"{item.item}: {cause}"))
+                if cells.stock and record and _is_restocked(row, before, supply):
+                    self._outdated.append((source.line, item.item, "stock", record))
+        marked = in_flight(is_marked, (key_of("edit", *each[2:]) for each in self._outdated))
+        for (line, name, field, _), was_edited in zip(self._outdated, marked, strict=True):
+            if was_edited:
+                cause = f"{field} is as exported, but an import of this export has changed it"
+                self.conflicts.append((line, f"{name}: {cause}"))
+            else:
+                self.warnings[f"{field} is not edited, so the store keeps its change"].append(line)
         self.versions = versions([name for name, row in rows.items() if row.edited])
         for name, row in rows.items():
             values = self.values[name] = {}
             for cause in self._merge(row, self.versions[name], values) if row.edited else ():
                 self.conflicts.append((row.line, f"{name}: {cause}"))
+            kept = () if self._set_stock else ("stock",)
+            self.markers[name] = [key_of("edit", x, row.record) for x in values if x not in kept]
 
     def _row(
         self, item: InitialItem, source: ItemSource, record: RowRecord | None, before: ReadItem
@@ -86,8 +102,6 @@ class Edits:
         line, fields, now = source.line, fields_of(item) | {"stock": item.stock}, _fields(before)
         given = {name: fields[name] for name in source.given}
         if record is None or not record.had("item", item.item):
-            if "capacity" in given:
-                given.pop("stock", None)
             return _Row(line, None, _differing(given, now))
         cells, edited = self._file.exported[line], {}
         if "capacity" in self._file.columns:
@@ -101,7 +115,7 @@ class Edits:
                     self.warnings[f"{name} is empty, so it is kept"].append(line)
             elif record.had(name, given[name]):
                 if not record.had(name, now[name]):
-                    self.warnings[_NOT_EDITED.format(name)].append(line)
+                    self._outdated.append((line, item.item, name, record))
             else:
                 edited[name] = given[name]
         if item.stock != record.stock if "stock" in given else _differs(cells.stock, record.stock):
@@ -189,21 +203,12 @@ def _differs(cell: str, number: int) -> bool:
 
 
 def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
-    """Whether the row's stock is unedited, but the item was restocked since the export. For
-    example, staff may have imported a typo, and then changed the cell back to undo it."""
+    """Whether the row's stock is unedited, but the item was restocked since the export."""
     if not row.record or "stock" in row.edited or has_capacity(item):
         return False
     if (units := supply(item)) is None:
         return stock_of(item) + item.held != row.record.stock + row.record.held
     return units != row.record.supply
-
-
-def _has_two_sizes(item: InitialItem, cells: ExportCells, record: RowRecord | None) -> bool:
-    """Whether a new item's row has a capacity and a different stock. A stock that was merely copied
-    from an exported row does not count."""
-    capacity = fields_of(item)["capacity"]
-    is_copied = record and not _differs(cells.stock, record.stock)
-    return capacity is not None and _differs(cells.stock, capacity) and not is_copied
 
 
 def _has_lost_letters(old: str, new: str) -> bool:

@@ -2,7 +2,7 @@
 
 import shlex
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -70,6 +70,7 @@ def plan_import(
     deduct: bool = False,
     versions: Versions | None = None,
     supply: Supply = lambda _: None,
+    is_marked: Callable[[str], bool] = lambda _: False,
     skip_invalid: bool = False,
     level: int = 0,
 ) -> ImportPlan:
@@ -102,7 +103,7 @@ def plan_import(
         raise LocalError(f"the store would have {count:,} items; the limit is {MAX_ITEMS:,}")
     versions = versions or partial(_without_orders, stored)
     edits = Edits(file, set_stock=set_stock)
-    edits.compare(stored, versions, supply)
+    edits.compare(stored, versions, supply, is_marked)
     if rows := [f"{file.name}:{line}: {cause}" for line, cause in sorted(edits.conflicts)]:
         raise LocalError("\n  ".join(["the file conflicts with the store", *rows]), _ON_CONFLICTS)
     if set_stock:
@@ -112,7 +113,7 @@ def plan_import(
     stored = {**stored, **{name: each.item for name, each in current.items()}}
     plan.revisions = {name: each.revision for name, each in current.items()}
     plan.warnings.update(edits.warnings)
-    plan.lines, ambiguous = dict(file.inactive), {}
+    plan.lines, plan.markers, ambiguous = dict(file.inactive), edits.markers, {}
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
         if item.stock + source.held > MOST_STOCK:
             raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")

@@ -10,14 +10,18 @@ from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from itertools import chain
+from math import inf
 from typing import Final
 
 from emporium.admin.importing.import_plan import plan_import
 from emporium.admin.importing.store_items import StoreItems, level_of
+from emporium.admin.importing.write_keys import MAX_WRITES, mark, position_of
 from emporium.admin.importing.write_order import Step, steps_of
 from emporium.admin.importing.writes import ImportPlan, ItemWrite
+from emporium.admin.items.in_flight import in_flight
 from emporium.client.catalog import stock_of, with_removals
 from emporium.client.http_client import Client, ReadItem, RejectedError
+from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
 from emporium.core.contracts.rules.supply_rules import DEDUCT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
@@ -58,7 +62,13 @@ class ItemImport:
     def _compared(self) -> tuple[ImportPlan, dict[str, ReadItem]]:
         items = StoreItems(self._client)
         items.on_read, stored, level = self.on_compared, items.all(), level_of(self._client)
-        plan = self._plan(stored, versions=items.versions, supply=items.supply, level=level)
+        plan = self._plan(
+            stored,
+            versions=items.versions,
+            supply=items.supply,
+            is_marked=lambda key: position_of(self._client, key) < inf,
+            level=level,
+        )
         steps_of(plan.writes, plan.sized)  # validates the batches, so that a dry run fails too
         return plan, stored
 
@@ -120,6 +130,8 @@ class ItemImport:
             if revision := plan.revisions.get(request["item"]):
                 request["if_revision"] = revision
         if batch[0].before:
+            cells = [(old, key) for x, _, old in batch if old for key in plan.markers.get(x, ())]
+            list(in_flight(lambda cell: self._mark(*cell), cells, MAX_WRITES))
             # A gift that an earlier batch created needs its choice beside the change of `uses`.
             used = {name for each in batch for name in each.values.get("uses") or ()}
             gifts = (used & plan.gifts).difference(each.item for each in batch)
@@ -127,6 +139,15 @@ class ItemImport:
             self._client.change_items(map(with_removals, requests))
         else:
             self._client.create_items(requests)
+
+    def _mark(self, item: ReadItem, key: str) -> None:
+        # A ticket without an own limit cannot be restocked, but the items that it uses can.
+        name = min(item.uses) if item.uses and item.capacity == NO_OWN_LIMIT else item.item
+        try:
+            mark(self._client, name, key)
+        except RejectedError as error:
+            if error.status != HTTPStatus.UNPROCESSABLE_ENTITY:  # the key has marked another item
+                raise
 
 
 def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:

@@ -42,6 +42,7 @@ class ImportPlan:
     # By item id, the revision (a hash of the item's values) that the store had when the plan was
     # made. It is kept for the items that staff have edited in an exported file, and the `counted`.
     revisions: dict[str, str] = field(default_factory=dict)
+    markers: dict[str, list[str]] = field(default_factory=dict)  # see `Edits`
     counted: set[str] = field(default_factory=set)  # the other items whose stock the file changes
     sized: set[str] = field(default_factory=set)  # the items that have or get a capacity
     gifts: set[str] = field(default_factory=set)  # their rows turn `deduct_earlier_sales` off

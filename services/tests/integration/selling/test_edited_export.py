@@ -9,6 +9,7 @@ import pytest
 from emporium import Client, StoreError
 from emporium.admin.importing import item_import, write_order
 from emporium.admin.importing.item_export import exported_pages
+from emporium.admin.importing.store_items import StoreItems, as_file_items
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.options import ReadOptions
@@ -67,7 +68,8 @@ class Shop:
             lines = [columns, *([row[name] for name in columns] for row in rows)]
             csv.writer(out, delimiter=";", lineterminator="\n").writerows(lines)
             text = out.getvalue()
-        file = reader.parse(text, "file", ReadOptions(is_import=True))
+        stored = as_file_items(StoreItems(self.client).all())
+        file = reader.parse(text, "file", ReadOptions(is_import=True, stored_items=lambda: stored))
         return item_import.ItemImport(self.client, file, set_stock=set_stock)
 
     def load(self, text="", **options):
@@ -224,12 +226,13 @@ def test_rooms_are_swapped_in_one_step(shop, monkeypatch):
 @pytest.mark.acceptance
 def test_both_commands_write_an_editable_file(shop, tmp_path):
     """Each file has every item, and can start a store."""
+    shop.add("hall", capacity=5)
     gig, files = shop.add("gig"), (tmp_path / "items.csv", tmp_path / "catalog0/catalog.csv")
     assert shop.run("export-items", files[0]) == shop.run("export", tmp_path) == 0
     shop.client.buy(gig, 10)
     for path in files:
         assert (shop.run("import", path, "--set-stock", "--strict"), shop.stock(gig)) == (0, 0)
-        items = reader.read(path, ReadOptions()).items
+        items = reader.read(path, ReadOptions(columns={"capacity": "capacity"})).items
         assert [each.item for each in items] == [each.item for each in shop.client.items()]
     text = files[1].read_text()
     assert shop.load(text.replace(",title,", ",tags,", 1).replace("\n0017,", "\n17,")) == {}

@@ -130,13 +130,13 @@ def test_an_export_in_another_encoding_keeps_its_titles(shop, title, encoding):
     assert (mug.title, mug.price) == (title, 1100)
 
 
-def test_an_undone_stock_edit_has_a_warning(shop):
-    """The cell looks unedited. Sales and moves alone are no reason to warn."""
-    corrected = shop.export()
-    shop.load(shop.export(tea={"stock": 400}))
+def test_a_restock_since_the_export_has_a_warning(shop):
+    """Sales and moves alone are no reason to warn."""
+    outdated = shop.export()
+    shop.client.change("tea", restock=360)
     shop.client.place_order({"mug": 1, "jazz": 1}, hold_seconds=60)
     shop.client.buy("mug", 1)
-    assert shop.warned(corrected) == {"tea"}
+    assert shop.warned(outdated) == {"tea"}
 
 
 def test_a_copied_room_with_an_edited_stock_is_a_conflict(shop):

@@ -233,7 +233,7 @@ def test_a_price_of_zero_has_a_warning_only_if_a_new_store_sells_at_it():
 def test_an_export_with_equal_titles_has_no_warning():
     """The store already has them."""
     header = "id,title,topic,price,stock,held,on_sale,uses,capacity,exported"
-    rows = "a,Gig,t,5.00,,2,true,hall:1,,was-1\nb,Gig,t,5.00,3,0,true,hall:1,9,was-2"
+    rows = "a,Gig,t,5.00,,2,true,hall:1,,was-1\nb,Gig,t,5.00,9,0,true,hall:1,9,was-2"
     found = read(f"{header}\n{rows}", is_import=True)
     assert [each.attributes.capacity for each in found.items] == [NO_OWN_LIMIT, 9]
     assert not found.warnings

@@ -5,9 +5,11 @@ import html.entities
 import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property
 from typing import Final
 
 from emporium.core.contracts.rules.still_selling import WINDOW
+from emporium.core.ledger.item_export import by_hash, parse_record
 from emporium.editions.item_files.columns.column_names import is_nonzero, is_reduction
 from emporium.editions.item_files.columns.columns import may_mean_discounted
 from emporium.editions.item_files.columns.rule_columns import NO_VALUE
@@ -15,6 +17,7 @@ from emporium.editions.item_files.columns.stock_columns import is_ours
 from emporium.editions.item_files.draft import Draft, FileCell
 from emporium.editions.item_files.drafts import CellError
 from emporium.editions.item_files.formats.sheet import Sheet, SheetRow
+from emporium.editions.item_files.values.amounts import readings
 from emporium.editions.item_files.values.ids import ids_of
 from emporium.editions.item_files.values.prices import Prices
 from emporium.editions.item_files.values.quantities import with_one_quantity
@@ -35,9 +38,6 @@ class Offers:
 
     def __init__(self, sheet: Sheet, *, zero_is_free: bool = False) -> None:
         self._sheet = sheet
-        # The store's own export gives both an item's stock and its capacity. In other tables, only
-        # one of the two is kept for each row.
-        self._has_both = is_ours(sheet.header) and "stock" in sheet.report.columns
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
         self._status = Status(sheet)
         on_sale = sheet.fields.get("on_sale")
@@ -121,7 +121,23 @@ class Offers:
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
-        return draft if self._has_both else with_one_quantity(draft, sheet.options)
+        return with_one_quantity(draft, self._may_drop_stock)
+
+    def _may_drop_stock(self, draft: Draft) -> bool:
+        """Whether a row's capacity overrides its stock. The two differ in the export of a room with
+        sales, whose seats any store but the one with those sales would sell again."""
+        sheet = self._sheet
+        if "capacity" in sheet.options.columns:
+            return True
+        cells = sheet.report.exported.get(draft.item.line)
+        record = parse_record(cells.record or "") if cells else None
+        if record and record.stock in readings(draft.stock.text).values():
+            return bool(record.owner(self._stored))  # the row may be a copy for a new room
+        return is_ours(sheet.header) and by_hash([draft.item.text]).keys() <= self._stored.keys()
+
+    @cached_property
+    def _stored(self) -> dict[str, str]:
+        return by_hash(each.item for each in self._sheet.options.stored_items())
 
     def check_rules(self, row: SheetRow, first: SheetRow) -> None:
         """Raise CellError if a variant lacks a limit, `uses` or sale window that the product's

@@ -1,7 +1,8 @@
 """Parses the stock or capacity of a row."""
 
 import re
-from collections.abc import Sequence
+import shlex
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from emporium.core.contracts.rules.attribute_kinds import NO_OWN_LIMIT
@@ -40,18 +41,22 @@ def capacity_of(cell: FileCell, mark: str) -> int:
     return amounts.stock_of(cell, mark)
 
 
-def with_one_quantity(draft: Draft, options: ReadOptions) -> Draft:
+def with_one_quantity(draft: Draft, may_drop_stock: Callable[[Draft], bool]) -> Draft:
     """Keep only one of the draft's two quantities: the capacity if the row has one and is not sold
-    out, and otherwise the stock. Raises CellError if they differ, unless the user has decided."""
+    out, and otherwise the stock. Raises CellError if they differ, unless `may_drop_stock`."""
     for each, cell in draft.attributes:
         if each.name == "capacity":
             if draft.sold_out or cell.text.strip().lower() in NO_VALUE:
                 others = tuple(x for x in draft.attributes if x[0] is not each)
                 return draft._replace(attributes=others)
-            differs = draft.stock.text.lower() not in {*NO_VALUE, cell.text.lower()}
-            if differs and "capacity" not in options.columns:
-                cause = "the row has another stock too; empty one cell, or choose the capacity with"
-                raise CellError(cell, f"{cause} --column capacity=NAME")
+            stock = draft.stock.text
+            if stock.lower() not in {*NO_VALUE, cell.text.lower()} and not may_drop_stock(draft):
+                raise CellError(
+                    cell,
+                    f"{draft.item.text[:80]} also has the stock {stock[:40]!r}; to sell only that,"
+                    " make it the capacity; to sell the whole capacity, empty the stock, or pass"
+                    f" --column capacity={shlex.quote(cell.column)}",
+                )
             return draft._replace(stock=draft.stock.holding(""))
     return draft
 
