@@ -11,6 +11,7 @@ from collections import Counter
 
 from emporium.admin.importing.item_export import exported_pages
 from emporium.admin.importing.item_import import ItemImport
+from emporium.admin.importing.store_items import StoreItems, as_file_items
 from emporium.client.catalog import with_removals
 from emporium.editions.item_files import reader
 from emporium.local.errors import LocalError
@@ -40,6 +41,7 @@ class Season:
             {"item": name, **values, **stocks.get(name, {})} for name, values in self.typed.items()
         )
         self.tickets, self.files, self.backup = {}, [], None
+        self.imported = set()  # the record and the field of each edited cell
         self.supply, self.goods_changes = dict(SUPPLY), 0
 
     def play(self, rounds):
@@ -184,27 +186,33 @@ class Season:
         writer.writeheader()
         writer.writerows(self.random.sample(rows, len(rows)))
         edits = {at: values for at, values in edits.items() if values[0] != values[1]}
-        self.files.append((file.getvalue(), edits, count))
+        records = {name: row["exported"] for name, row in by_name.items()}
+        self.files.append((file.getvalue(), edits, count, records))
 
     def load(self):
         """Import any earlier file, perhaps again. It changes its edited cells, or nothing."""
         if not self.files:
             return
-        text, edits, count = self.random.choice(self.files + self.files[-1:] * 5)
+        text, edits, count, records = self.random.choice(self.files + self.files[-1:] * 5)
         is_stale = count and count[2] != self.goods_changes
         conflicts = any(
             self.typed[name][field] not in both for (name, field), both in edits.items()
         )
-        file = reader.parse(text, "items.csv", reader.ReadOptions(is_import=True))
-        job = ItemImport(self.store.client, file, set_stock=True)
+        cells = {(records[name], field) for name, field in edits}
+        cells |= {(records[GOODS], "stock")} if count else set()
+        may_undo = any(record in records.values() for record, _ in self.imported - cells)
+        stored = as_file_items(StoreItems(self.store.client).all())
+        options = reader.ReadOptions(is_import=True, stored_items=lambda: stored)
+        job = ItemImport(self.store.client, reader.parse(text, "file", options), set_stock=True)
         try:
             job.apply(job.plan(), lambda *_: None)
         except LocalError:
-            if not conflicts and not is_stale:
+            if not (conflicts or is_stale or may_undo):
                 raise
             self.seen["conflict"] += 1
             return
         assert not conflicts
+        self.imported |= cells
         if count and (not is_stale or any("stock" in each.values for each in job.written)):
             self.supply[GOODS] = count[0] + count[1]  # once, and without any sold unit
             self.goods_changes += 1

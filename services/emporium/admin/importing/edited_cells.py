@@ -85,7 +85,7 @@ class Edits:
         for (line, name, field, _), was_edited in zip(self._outdated, marked, strict=True):
             if was_edited:
                 cause = f"{field} is as exported, but an import of this export has changed it"
-                self.conflicts.append((line, f"{name}: {cause}"))
+                self.conflicts.append((line, f"{name}: {cause}; to keep that, delete the row"))
             else:
                 self.warnings[f"{field} is not edited, so the store keeps its change"].append(line)
         self.versions = versions([name for name, row in rows.items() if row.edited])
