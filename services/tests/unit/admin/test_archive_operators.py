@@ -52,6 +52,7 @@ class Machine:
     shop: Shop | None = None
     archiver: object = None
     seen: set = field(default_factory=set)
+    is_cut: bool = False  # its archiver cannot reach the archive
 
     @property
     def orders(self):
@@ -86,10 +87,10 @@ class World:
         weights = {self.sell: 9, self.start: 9, self.down: 3, self.kill: 2, self.idle: 2}
         weights |= {self.lose: 1.5, self.snapshot: 2, self.roll_back: 2, self.new_machine: 2}
         weights |= {self.move: 1, self.restore: 3, self.restore_file: 1, self.force_new: 1}
-        weights |= {self.outage: 1, self.resume: 2}
+        weights |= {self.outage: 1, self.resume: 2, self.cut: 3, self.clone: 2}
         (action,) = self.rng.choices(list(weights), list(weights.values()))
         running = [each for each in self.machines if each.shop]
-        needs_store = action in (self.sell, self.resume, self.down, self.kill)
+        needs_store = action in (self.sell, self.resume, self.down, self.kill, self.cut, self.clone)
         machine = self.rng.choice((needs_store and running) or self.machines)
         LOG.warning("%s %s", action.__name__, machine.place)
         action(machine)
@@ -105,7 +106,7 @@ class World:
             self.poll(machine)
 
     def poll(self, machine):
-        if machine.archiver:
+        if machine.archiver and not machine.is_cut:
             machine.shop.now = self.now
             if machine.archiver.sync():
                 assert machine.shop.stopped_by != OWNER
@@ -125,7 +126,7 @@ class World:
         new = first_proofs(getattr(machine.state, "backup", None)) if target else ()
         proofs = machine.proofs if machine.group else new
         store = Store(lambda *_: True, machine.group, machine.place, proofs)
-        machine.seen = set()
+        machine.seen, machine.is_cut = set(), False
         if target and machine.state:
             with contextlib.suppress(StorageError):
                 archive, verdict = await_turn(store=store, report=str)
@@ -176,7 +177,7 @@ class World:
 
     def down(self, machine):
         self.poll(machine)
-        if machine.archiver:
+        if machine.archiver and not machine.is_cut:
             with contextlib.suppress(StorageError):
                 machine.archiver.claimant.release()
         self.kill(machine)
@@ -225,7 +226,16 @@ class World:
             self.pass_time(5)
         for target in self.targets:
             selling = [m for m in self.machines if m.shop and m.target is target and m.shop.sells]
-            assert target.failure_rate or len(selling) <= 1
+            assert target.failure_rate or sum(not each.is_cut for each in selling) <= 1
+
+    def cut(self, machine):
+        """It ends with the next one, or with a restart."""
+        machine.is_cut = not machine.is_cut
+        self.idle(machine)
+
+    def clone(self, machine):
+        self.machines.append(other := Machine(f"clone-{len(self.machines)}", **machine.disk()))
+        self.start(other)
 
     def outage(self, _):
         """It ends with the next one."""
