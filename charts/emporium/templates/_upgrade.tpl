@@ -18,7 +18,6 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 {{- $_ = set $found "persistent" (not (empty .spec.volumeClaimTemplates)) -}}
 {{- range .spec.volumeClaimTemplates }}{{ $_ = set $found "storageClass" (include "emporium.classOfClaim" .) }}{{ end -}}
 {{- $_ = set $found "finalize" (dig "metadata" "annotations" "emporium/finalize" "" .) -}}
-{{- $_ = set $found "replacingSince" (dig "metadata" "annotations" "emporium/replacing-data-since" "" .) -}}
 {{- $_ = set $found "appVersion" (dig "metadata" "labels" "app.kubernetes.io/version" "" .) -}}
 {{- $_ = set $found "rolling" (ne (dig "status" "currentRevision" "" .) (dig "status" "updateRevision" "" .)) -}}
 {{- $_ = set $found "env" $env -}}
@@ -42,17 +41,6 @@ no command that erases data, because a pasted command may reach another cluster.
 {{- $lines = append $lines "A new store needs an archive.url of its own." -}}
 {{- end -}}
 {{- fail (join "\n" $lines) -}}
-{{- end }}
-
-{{/* An upgrade would start the groups that an unfinished restore has stopped. Their volumes may have
-a mix of old and restored data. */}}
-{{- define "emporium.checkUnfinishedRestore" -}}
-{{- range list "catalog" "order" -}}
-{{- $installed := include "emporium.installed" (dict "root" $ "role" .) | fromJson -}}
-{{- if and $installed.replacingSince (not $installed.replicas) -}}
-{{- fail (printf "the restore of %s is unfinished, and this upgrade would start a half-restored store. Nothing was changed. If the store has run since then, or that restore cannot finish, see docs/operating/restore.md#abandoning-a-restore. Otherwise repeat that `emporium restore` or `pods place`, unless it still runs." $installed.replacingSince) -}}
-{{- end -}}
-{{- end -}}
 {{- end }}
 
 {{/* A replica in another mode cannot start, so the rollout would hang with that replica down. The

@@ -62,7 +62,6 @@
 {{- if and $installed (not $wasPrivate) (not $v.private) (include "emporium.private" .) }}
 {{- fail "private is not set, so the shop would become private, but the installed shop is public. If visitors read its items without a token, set private=false; otherwise set private=true" }}
 {{- end }}
-{{- include "emporium.checkUnfinishedRestore" . }}
 {{- include "emporium.checkModes" . }}
 {{- include "emporium.checkImages" . }}
 {{- include "emporium.checkTexts" . }}

@@ -34,13 +34,9 @@ with (root / "calls").open("a") as calls:
 match words[2:]:
     case ["get", "statefulset", name, "-o", "json"]:
         print((root / (name + ".json")).read_text())
-    case ["scale" | "annotate" as verb, "statefulset", name, *_, change]:
+    case ["scale", "statefulset", name, change]:
         found = json.loads((root / (name + ".json")).read_text())
-        key, _, value = change.removesuffix("-").partition("=")
-        if verb == "scale":
-            found["spec"]["replicas"] = int(value)
-        else:
-            found["metadata"].setdefault("annotations", {{}})[key] = value
+        found["spec"]["replicas"] = int(change.partition("=")[2])
         (root / (name + ".json")).write_text(json.dumps(found))
     case ["get", "cronjob", name, "-o", "json"]:
         print((root / "cronjob.json").read_text())
@@ -193,22 +189,20 @@ def test_a_backup_is_placed_while_the_store_is_stopped(root: Path, tmp_path: Pat
     assert (len(stopped), len(placed), len(started)) == (2, 6, 2)
     assert max(stopped) < min(placed)
     assert max(placed) < min(started)
-    unmarked = [index for index, call in enumerate(calls) if call.endswith("-since-")]
-    assert len(unmarked) == 2 and max(started) < min(unmarked)
-    waits = [call for call in calls if call.startswith("get pod ")]
-    assert len(waits) == 2
+    steps = [call.split()[-1] for call in calls if call.startswith("exec")]
+    assert steps == ["mark"] * 6 + ["place"] * 6 + ["unmark"] * 6
     run(*pods("place", folder, ACCEPT), code=1)  # a second placement would undo later purchases
     assert (root / "calls").read_text("utf-8").count("scale") == len(scaled)
 
 
 def test_a_running_replica_keeps_the_store_stopped(root: Path, tmp_path: Path, run) -> None:
-    """Its journal isn't touched, and the command can be run again."""
+    """No journal is touched, and the command can be run again."""
     run("backup", tmp_path / "file", "--data", tmp_path / "made")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     lock = FolderLock(root / "volumes" / "bookstore-emporium-order-1")
     lock.acquire(0.0)
-    output = run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
-    assert "DataFolderInUse" in output
+    assert "order-1" in run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
+    assert not list(root.glob("volumes/*/restore"))
     assert "=3" not in (root / "calls").read_text("utf-8")
     lock.release()
     run(*pods("place", tmp_path / "restored", ACCEPT))

@@ -4,13 +4,15 @@ import io
 import json
 import shutil
 import tempfile
+from contextlib import closing
 
 import pytest
 
 from emporium.admin.archive.outdated import expect_current_restore
 from emporium.admin.backup.object_store import open_target
-from emporium.admin.backup.pods import Pods, replacing_since
-from emporium.core.storage.data_folder import FolderLock
+from emporium.admin.backup.pods import Pods
+from emporium.core.replication.log.halting import Halt
+from emporium.core.storage.data_folder import DataFolder
 from emporium.core.storage.restore import placed_backup
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -19,7 +21,6 @@ from tests.support.in_memory.archived_shop import Shop
 from tests.support.store_journals import logs_with, write_store
 
 WHERE = ("-n", "shop", "--store", "bookstore-emporium")
-RELEASE = Pods("shop", "bookstore-emporium")
 
 
 @pytest.fixture(autouse=True)
@@ -167,33 +168,40 @@ def test_the_release_keeps_its_replica_counts(cluster, older, run):
 
 
 @pytest.fixture
-def unfinished(cluster, older, run, replica):
+def unfinished(older, run, replica, monkeypatch):
     """A restore of `older` has replaced the volumes before that of `replica`."""
-    lock = FolderLock(cluster / "volumes" / f"bookstore-emporium-{replica}")
-    lock.acquire(0.0)
-    assert "again" in run("restore", older, "--yes", *WHERE, code=1)
-    lock.release()
+    succeed = Pods.run
+
+    def fail(pods, *words, **options):
+        if words[-1] == "place" and replica in words[2]:
+            raise LocalError("the API server is away")
+        return succeed(pods, *words, **options)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Pods, "run", fail)
+        run("restore", older, "--yes", *WHERE, code=1)
+
+
+def starts(volume):
+    """Whether a replica would use this volume, rather than halt."""
+    with closing(DataFolder(volume)) as folder:
+        try:
+            folder.open()
+        except Halt:
+            return False
+    return True
 
 
 @pytest.mark.parametrize("replica", ["order-1"])
 @pytest.mark.usefixtures("unfinished")
-def test_a_repeated_restore_counts_the_loss_and_finishes(cluster, older, run):
-    """It reads the journals that the first attempt has quarantined."""
+def test_no_replica_starts_until_the_restore_is_repeated(cluster, older, run):
+    """The repetition counts the loss in the journals that the first attempt has quarantined."""
+    volumes = list((cluster / "volumes").iterdir())
+    assert not any(map(starts, volumes))
     output = run("restore", older, "--yes", *WHERE)
     assert "2 of 3 sales" in output and "no journal" not in output
     assert restored_volumes(cluster) == 6
-    assert not any(map(replacing_since, map(RELEASE.statefulset, ("catalog", "order"))))
-
-
-def test_a_marker_that_stays_does_not_fail_the_restore(older, run, monkeypatch):
-    """The store sells again, so a repetition would drop new orders."""
-
-    def mark(_pods, _role, since):
-        if not since:
-            raise LocalError("the API server is away")
-
-    monkeypatch.setattr(Pods, "mark_replacing", mark)
-    assert "the API server is away" in run("restore", older, "--yes", *WHERE)
+    assert all(map(starts, volumes))
 
 
 @pytest.mark.parametrize("replica", ["catalog-2"])

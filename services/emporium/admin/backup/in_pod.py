@@ -4,8 +4,9 @@ release than the sender, so only `place` imports from the pod's package.
 
     copy     write the journals as a tar to standard output, even while the replica runs
     backup   the same, without the quarantined journals that the live journal has caught up with
-    earlier  like `copy`, but the journal that a pending restore has quarantined is the live journal
+    mark     keep a stopped replica from starting
     place    install a backup from standard input as a stopped replica's bootstrap state
+    unmark   let it start again
     read     write the backup with a given name to standard output
     ends     print the length and last hash of each backup's ledger, as JSON
     list     print the names and sizes of the backups
@@ -14,6 +15,7 @@ release than the sender, so only `place` imports from the pod's package.
 """
 
 import contextlib
+import fcntl
 import io
 import json
 import os
@@ -33,6 +35,7 @@ ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
 JOURNAL = "journal.sqlite"
 POISONED = "poisoned"
+RESTORING = "restoring"
 _DECIMALS = "price-decimals"
 _PRIVATE = "private"
 _CONFLICT = "conflict"
@@ -42,20 +45,20 @@ COPIED = ("mark", "high-water-mark", JOURNAL, f"{JOURNAL}-wal", *_NOTES)
 yet."""
 
 
-def copy(
-    folder: Path, out: BinaryIO, *, overtaken: bool = True, earlier: Path | None = None
-) -> None:
+def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
     """Write a tar with the journal of a data directory, followed by its quarantined journals.
 
-    Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, a
-    quarantined journal is also omitted once the live journal has caught up with it. `earlier` is a
-    quarantined journal that takes the live journal's place. Raises OSError and sqlite3.Error.
+    Journals that a restore or `force-new` has superseded are omitted, but only once the replica has
+    started from the new state. If `overtaken` is false, a quarantined journal is also omitted once
+    the live journal has caught up with it. Raises OSError and sqlite3.Error.
     """
-    live = (
-        Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
-    )
+    earlier = _before_place(folder)
+    own = earlier or folder
+    live = Outline(own) if overtaken or (own / POISONED).exists() else outline(own, _connect)
     with tarfile.open(fileobj=out, mode="w|") as tar:
-        _add(tar, earlier or folder, "")
+        _add(tar, own, "")
+        if (folder / RESTORING).exists():
+            _add_note(tar, RESTORING, "")
         kept, superseded = quarantined(folder, _connect, earlier=earlier)
         if superseded:
             _add_note(tar, SUPERSEDED, " ".join(sorted(superseded)))
@@ -68,12 +71,12 @@ def copy(
                 _add_note(tar, f"{old.directory.name}/{POISONED}", "empty or unreadable in its pod")
 
 
-def _copy_earlier(folder: Path, out: BinaryIO) -> None:
-    """Like `copy`, but from before `place`, unless the replica has started since."""
+def _before_place(folder: Path) -> Path | None:
+    """The journal that `place` has quarantined, unless the replica has started since."""
     names = filter(None, (SET_ASIDE.fullmatch(path.name) for path in folder.glob("set-aside-*")))
     last = max(names, key=lambda name: int(name[1]), default=None)
     is_pending = (folder / "restore").exists() and not (folder / JOURNAL).exists()
-    copy(folder, out, earlier=folder / last[0] if last and is_pending else None)
+    return folder / last[0] if last and is_pending else None
 
 
 def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
@@ -184,6 +187,21 @@ def _delete(folder: Path, name: str) -> None:
     shutil.rmtree(path)
 
 
+def _set_mark(folder: Path, *, marked: bool) -> None:
+    """Durably add or remove the mark. A replica reads it only at its start, so none may run."""
+    with (folder / "lock").open("a") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise OSError("the replica was started during the restore") from None
+        (folder / RESTORING).touch()
+        if not marked:
+            (folder / RESTORING).unlink()
+        directory = os.open(folder, os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
+
+
 def _place(folder: Path, lines: Iterable[str]) -> None:
     try:
         from emporium.core.ledger.sales import keys_of_rows  # noqa: PLC0415
@@ -212,8 +230,8 @@ def main(arguments: list[str]) -> int:
         match arguments:
             case ["copy" | "backup" as command]:
                 copy(folder, sys.stdout.buffer, overtaken=command == "copy")
-            case ["earlier"]:
-                _copy_earlier(folder, sys.stdout.buffer)
+            case ["mark" | "unmark" as command]:
+                _set_mark(folder, marked=command == "mark")
             case ["place"]:
                 lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
                 try:

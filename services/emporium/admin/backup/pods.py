@@ -3,11 +3,14 @@
 `pull` copies the journals into a directory that `verify`, `backup` and `group force-new` can read.
 `place` writes the result of `restore` or `force-new` to the volumes. Both run `in_pod.py` in a pod.
 
-No replica may run while volumes are written: the StatefulSets are scaled to zero, each volume is
-mounted by an idle pod (with the StatefulSet's own image and permissions), and the StatefulSets are
-scaled back when every volume is done. After an interruption the command can be run again. Until
-then, an annotation on the StatefulSets tells `status` why they are stopped, and `pull` copies the
-journals from before the interruption.
+While `place` runs, the StatefulSets are scaled to zero, and idle pods mount the volumes. Anything
+may scale them up again, so it marks every volume before it replaces the first, and unmarks the
+first only after it has replaced the last. A replica with a marked volume halts. Wherever `place` is
+interrupted, a store that sells therefore has only old data or only new data.
+
+No mark outlives its purpose. A new group forms only when all its replicas are unmarked, and if the
+old group still elects a leader, its marked replicas unmark themselves (`node/halted.py`). Otherwise
+the command can be run again, and until then `pull` copies the journals from before it.
 """
 
 import contextlib
@@ -44,7 +47,7 @@ from emporium.core.ops.errors import JournalError
 from emporium.core.ops.files import JOURNAL
 from emporium.core.ops.paths import exists
 from emporium.core.storage.backup import backup_lines
-from emporium.core.storage.data_folder import RESTORE, use_up
+from emporium.core.storage.data_folder import RESTORE, is_marked, use_up
 from emporium.core.storage.decimals_file import stored_decimals
 from emporium.core.storage.restore import placed_lines
 from emporium.core.storage.row_table import Progress
@@ -60,7 +63,6 @@ GONE_S: Final = 180.0
 POLL_S: Final = 0.5
 _DROPPED: Final = ("livenessProbe", "readinessProbe", "startupProbe", "lifecycle", "ports")
 _MADE_BY: Final = "emporium/made-by"
-_REPLACING: Final = "emporium/replacing-data-since"
 
 
 class Source(Protocol):
@@ -125,25 +127,24 @@ class Pods:
         with tempfile.TemporaryFile() as copied:
             if statefulset["spec"].get("replicas") == 0 and self.claim(pod):
                 self.wait_until_gone([pod])
-                command = "earlier" if replacing_since(statefulset) else "copy"
-                self._copy_with(reader, command, copied)
+                self._copy_with(reader, copied)
             else:
                 try:
-                    self._run_in(pod, "copy", out=copied)
+                    self.run_in(pod, "copy", out=copied)
                 except LocalError:
                     if not ((node := self._crashes_on(pod)) and self.claim(pod)):
                         raise
                     reader["spec"]["nodeName"] = node  # only that node can mount the volume
-                    self._copy_with(reader, "copy", copied)
+                    self._copy_with(reader, copied)
             copied.seek(0)
             self.progress(f"{pod}: unpacking the journal")
             unpack(pod, copied, folder)
 
-    def _copy_with(self, reader: dict[str, Any], command: str, copied: IO[bytes]) -> None:
+    def _copy_with(self, reader: dict[str, Any], copied: IO[bytes]) -> None:
         copied.seek(0)
         copied.truncate()
-        with self._waiting(reader) as name:
-            self._run_in(name, command, out=copied)
+        with self.waiting(reader) as (name,):
+            self.run_in(name, "copy", out=copied)
 
     def _crashes_on(self, pod: str) -> str:
         """The node of a pod whose replica or init container keeps failing; otherwise empty."""
@@ -162,12 +163,6 @@ class Pods:
         """Set the number of pods of a group. Raises LocalError."""
         self.run("scale", "statefulset", f"{self.store}-{role}", f"--replicas={replicas}")
 
-    def mark_replacing(self, role: str, since: str) -> None:
-        """Record since when a group's data is being replaced; an empty time removes the record.
-        Raises LocalError."""
-        change = f"{_REPLACING}={since}" if since else f"{_REPLACING}-"
-        self.run("annotate", "statefulset", f"{self.store}-{role}", "--overwrite", change)
-
     def wait_until_gone(self, names: list[str]) -> None:
         """Wait until pods have ended. Raises LocalError after `GONE_S`."""
         self.progress(f"waiting for {', '.join(names)} to terminate")
@@ -177,26 +172,17 @@ class Pods:
                 raise LocalError(f"pods did not terminate within {GONE_S:.0f} s: {', '.join(left)}")
             time.sleep(POLL_S)
 
-    def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
-        """Write a new group's initial `state` into the volume of a stopped replica. Returns a
-        status message. Raises LocalError."""
-        state.seek(0)
-        with self._waiting(waiting_pod(statefulset, number)) as name:
-            done = self._run_in(name, "place", source=state)
-        # Drop the directory at the start of the output, because it is the same in every pod.
-        return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
-
     def fetch(self, path: Path, name: str | None = None) -> StoreBackup:
         """Copy a backup of the release's CronJob out of its volume, and verify it. The default is
         the newest, provided that it has the orders of all the others. Raises LocalError."""
         ends: dict[str, Position | None] = {}
         path.touch(mode=0o600, exist_ok=False)  # a backup has customers and their orders' keys
-        with self._backup_volume() as pod, path.open("wb") as file:
+        with self._backup_volume() as (pod,), path.open("wb") as file:
             if name is None:
-                found = json.loads(self._run_in(pod, "ends"))
+                found = json.loads(self.run_in(pod, "ends"))
                 ends = {each: Position(*end) if end else None for each, end in found.items()}
                 name = max(ends)
-            self._run_in(pod, "read", name, out=file)
+            self.run_in(pod, "read", name, out=file)
         backup = read_store_backup(path, self.progress)
         require_one_history(BackupLedger.of(name, backup), ends)
         return backup
@@ -204,38 +190,39 @@ class Pods:
     def backups(self) -> list[str]:
         """List the name and size of each backup in the CronJob's volume, oldest first. Raises
         LocalError."""
-        with self._backup_volume() as pod:
-            return self._run_in(pod, "list").splitlines()
+        with self._backup_volume() as (pod,):
+            return self.run_in(pod, "list").splitlines()
 
     def delete(self, name: str, replica: str) -> None:
         """Delete a replica's quarantined journal or, without a replica, a backup. Raises
         LocalError."""
-        running = contextlib.nullcontext(f"{self.store}-{replica}")
-        with running if replica else self._backup_volume() as pod:
-            self._run_in(pod, "delete", name)
+        running = contextlib.nullcontext([f"{self.store}-{replica}"])
+        with running if replica else self._backup_volume() as (pod,):
+            self.run_in(pod, "delete", name)
 
-    def _backup_volume(self) -> contextlib.AbstractContextManager[str]:
+    def _backup_volume(self) -> contextlib.AbstractContextManager[list[str]]:
         name = f"{self.store}-backup"
         cronjob = json.loads(self.run("get", "cronjob", name, "-o", "json"))
         template = cronjob["spec"]["jobTemplate"]["spec"]["template"]
         if not any("persistentVolumeClaim" in each for each in template["spec"]["volumes"]):
             raise LocalError(f"{name} writes to a bucket", "use `aws s3 ls`, `cp` or `rm`")
-        return self._waiting(_waiting(template, f"{name}-volume"))
+        return self.waiting(_waiting(template, f"{name}-volume"))
 
     @contextlib.contextmanager
-    def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
-        """Run `pod` for the duration of the block, and yield its name. Raises LocalError."""
-        name = pod["metadata"]["name"]
-        self.progress(f"{name}: starting")
-        self.run("delete", "pod", name, "--ignore-not-found", "--wait")
+    def waiting(self, *pods: dict[str, Any]) -> Iterator[list[str]]:
+        """Run `pods` for the duration of the block, and yield their names. Raises LocalError."""
+        names = [pod["metadata"]["name"] for pod in pods]
+        self.progress(f"starting {', '.join(names)}")
+        self.run("delete", "pod", *names, "--ignore-not-found", "--wait")
         try:
-            self.run("create", "-f", "-", given=json.dumps(pod))
-            self.run("wait", "--for=condition=Ready", f"pod/{name}", f"--timeout={GONE_S:.0f}s")
-            yield name
+            for pod in pods:
+                self.run("create", "-f", "-", given=json.dumps(pod))
+            self.run("wait", "--for=condition=Ready", "pod", *names, f"--timeout={GONE_S:.0f}s")
+            yield names
         finally:
-            self.run("delete", "pod", name, "--ignore-not-found", "--wait")
+            self.run("delete", "pod", *names, "--ignore-not-found", "--wait")
 
-    def _run_in(
+    def run_in(
         self,
         pod: str,
         *command: str,
@@ -348,7 +335,7 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
             is_inside = not slash or quarantine.SET_ASIDE.fullmatch(parent)
             if (
                 not is_inside
-                or name not in (*in_pod.COPIED, quarantine.SUPERSEDED)
+                or name not in (*in_pod.COPIED, in_pod.RESTORING, quarantine.SUPERSEDED)
                 or content is None
             ):
                 raise OSError(f"unexpected file {member.name!r} in the archive")
@@ -426,11 +413,6 @@ def archive_of(statefulset: dict[str, Any]) -> str:
     return _setting(statefulset, "ARCHIVE", "")
 
 
-def replacing_since(statefulset: dict[str, Any]) -> str:
-    """When a `place` began that has not finished, or an empty string."""
-    return str(statefulset["metadata"].get("annotations", {}).get(_REPLACING, ""))
-
-
 # --- the commands ---
 
 
@@ -481,6 +463,9 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
                 False,
             )
             continue
+        if is_marked(target):
+            (target / in_pod.RESTORING).unlink()
+            yield f"{name}: a restore is unfinished, so this is the data from before it", False
         report, _ = read_any_journal(target)
         state = f"intact, up to entry {report.last_index}" if report.group else "empty journal"
         extra = "".join(
@@ -532,27 +517,23 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
     dialect = store.get("dialect")
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
         yield f"warning: the data uses dialect {dialect}; set the chart's `dialect` to match"
-    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     for role in parts:
-        pods.mark_replacing(role, now)
         pods.scale(role, 0)
         yield f"{role}: stopped"
-    for role, states in parts.items():
-        pods.wait_until_gone([f"{pods.store}-{role}-{number}" for number in range(len(states))])
-        with tempfile.TemporaryFile() as state:
-            pods.progress(f"{role}: reading the bootstrap state")
-            state.writelines(line.encode() for line in lines[role])
-            for number in range(len(states)):
-                yield pods.place(sets[role], number, state)
+    names = {role: [f"{pods.store}-{role}-{n}" for n in range(len(parts[role]))] for role in parts}
+    pods.wait_until_gone([name for group in names.values() for name in group])
+    idle = (waiting_pod(sets[role], n) for role in parts for n in range(len(parts[role])))
+    with pods.waiting(*idle) as volumes:
+        for volume in volumes:
+            pods.run_in(volume, "mark")
+        for role, group in names.items():
+            yield from _place_group(pods, group, lines[role])
+        for volume in reversed(volumes):  # the catalog last, because it writes to the archive
+            pods.run_in(volume, "unmark")
     for role, states in parts.items():
         pods.scale(role, len(states))
         _use_up(folder, role, len(states))
         yield f"{role}: starting {len(states)} replicas"
-    for role in parts:
-        try:
-            pods.mark_replacing(role, "")
-        except LocalError as error:  # the store is starting, so a repetition could drop new orders
-            yield f"warning: remove the annotation {_REPLACING} from {pods.store}-{role}: {error}"
     for role, states in parts.items():
         for number in range(len(states), GROUP_SIZES[-1]):
             # The restore has succeeded, so a failure to give this hint is not an error.
@@ -562,6 +543,17 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
                         f"{claim} holds the old group's data: delete it before adding {role}"
                         " replicas"
                     )
+
+
+def _place_group(pods: Pods, replicas: list[str], lines: Iterable[str]) -> Iterator[str]:
+    with tempfile.TemporaryFile() as state:
+        pods.progress("reading the bootstrap state")
+        state.writelines(line.encode() for line in lines)
+        for name in replicas:
+            state.seek(0)
+            done = pods.run_in(f"{name}-volume", "place", source=state)
+            # Drop the directory at the start of the output, because it is the same in every pod.
+            yield f"{name}:{done.strip().partition(':')[2]}"
 
 
 def check_fit(

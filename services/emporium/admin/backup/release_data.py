@@ -39,9 +39,7 @@ def scratch() -> Iterator[Path]:
 
 def pulled(release: Pods, directory: Path, warn: Callable[[str], object]) -> StoreFolder:
     """Copy the journals into a new directory. `warn` gets a line for each that is not intact."""
-    folder, catalog = StoreFolder(directory), release.statefulset("catalog")
-    if (since := pods.replacing_since(catalog)) and not catalog["spec"]["replicas"]:
-        warn(f"The restore of {since} is unfinished; reading the data from before it.")
+    folder = StoreFolder(directory)
     for line, intact in pods.pull_checked(release, folder):
         if not intact:
             warn(line)

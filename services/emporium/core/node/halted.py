@@ -1,10 +1,11 @@
 """A halted replica, which may neither use nor yet discard its journal (PROTOCOL 1.6, 1.17).
 
-A replica halts if its journal is untrusted (for example, corrupt), or after a conflict. A conflict
-means that its group has lost entries that this replica has committed. A halted replica runs no
-consensus core, so it neither votes nor sends heartbeats. Its process stays alive to report the
-reason, which a crash loop would hide, and to listen for a leader. After a conflict, it tells the
-catalog its last committed row, which stops sales if the store lacks that row (PROTOCOL 1.18).
+A replica halts if its journal is untrusted (for example, corrupt), while a restore is unfinished,
+or after a conflict. A conflict means that its group has lost entries that this replica has
+committed. A halted replica runs no consensus core, so it neither votes nor sends heartbeats. Its
+process stays alive to report the reason, which a crash loop would hide, and to listen for a leader.
+After a conflict, it tells the catalog its last committed row, which stops sales if the store lacks
+that row (PROTOCOL 1.18).
 """
 
 import threading
@@ -21,10 +22,10 @@ from emporium.core.ops.clock import SYSTEM
 from emporium.core.ops.config.settings import ReplicaSettings
 from emporium.core.ops.telemetry import logs
 from emporium.core.replication.effects import Received, Request, Seen
-from emporium.core.replication.log.halting import UNTRUSTED_JOURNAL, Halt
+from emporium.core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL, Halt
 from emporium.core.replication.messages import Envelope, Heartbeat
 from emporium.core.replication.snapshots.proofs import ABANDONED, RowProof
-from emporium.core.storage.data_folder import DataFolder, set_aside
+from emporium.core.storage.data_folder import RESTORING, UNFINISHED_RESTORE, DataFolder, set_aside
 
 Reopen = Callable[[Callable[[], None]], None]
 """Runs the given change to the data directory in another thread, then restarts the replica."""
@@ -48,10 +49,10 @@ class HaltedReplica:
     ) -> None:
         """Raises FatalError if the port cannot be opened."""
         self.kind, self.reason, self.folder = halt.kind, str(halt), folder
-        self._reopen, self._replaced = reopen, threading.Lock()
+        self._role, self._reopen, self._replaced = settings.role, reopen, threading.Lock()
         self._proof: RowProof | None = None
         try:
-            self._proof = None if self.kind == UNTRUSTED_JOURNAL else read_proof()
+            self._proof = read_proof() if self.kind == CONFLICTING_HISTORY else None
         except Exception:  # noqa: BLE001 - the process must stay alive to report the conflict
             _log.exception("cannot read its last committed row, so it cannot stop sales")
         self.transport = StreamTransport(
@@ -67,6 +68,8 @@ class HaltedReplica:
 
     def __str__(self) -> str:
         """Explain why the replica has halted, and what an operator should do."""
+        if self.kind == UNFINISHED_RESTORE:
+            return f"halted: {self.reason}. Repeat that `emporium restore` or `pods place`"
         if self.kind == UNTRUSTED_JOURNAL:
             return (
                 f"halted until a leader can replace its journal: {self.reason}. If all replicas run"
@@ -91,7 +94,10 @@ class HaltedReplica:
                 Heartbeat(leading=True) as leader
             ):
                 if self.kind == UNTRUSTED_JOURNAL:
-                    self._rejoin()
+                    self._rejoin(self._quarantine)
+                elif self.kind == UNFINISHED_RESTORE and leader.role == self._role:
+                    # The restore did not mark the leader's volume, so it has replaced nothing.
+                    self._rejoin((self.folder.folder / RESTORING).unlink)
                 else:
                     self._send_proof(leader.role, leader.replica)
             case Request(StreamCorrelationId() as caller):
@@ -104,11 +110,11 @@ class HaltedReplica:
 
     def _answered(self, response: object, _timings: object) -> None:
         if isinstance(response, RowProof) and response.state == ABANDONED:
-            self._rejoin()
+            self._rejoin(self._quarantine)
 
-    def _rejoin(self) -> None:
+    def _rejoin(self, change: Callable[[], None]) -> None:
         if self._replaced.acquire(blocking=False):
-            self._reopen(self._quarantine)
+            self._reopen(change)
 
     def _quarantine(self) -> None:
         place = set_aside(self.folder.folder)

@@ -9,6 +9,7 @@
                                   `restore`); renamed to restore.used once the group has formed
     restored-7.sqlite             rows from that backup or from another replica; the file later
                                   becomes the journal
+    restoring                     a restore is replacing the volumes of a store (see `is_marked`)
     rejoin                        from `emporium up`: the group has formed before
     price-decimals                the decimal places of the prices (see `_decimals_file`)
     private                       the store is private (see `_private_file`)
@@ -58,6 +59,10 @@ INTACT, FRESH, AMNESIAC = "intact", "fresh", "amnesiac"
 
 RESTORE, RESTORED = files.RESTORE, "restore.used"
 """The file names of a restored backup's header, before and after the new group has formed."""
+
+RESTORING, UNFINISHED_RESTORE = "restoring", "unfinished_restore"
+"""The file name of a restore's mark, and the kind of halt that it causes."""
+UNFINISHED_REASON = "a restore is unfinished"
 
 _LOCK, _SET_ASIDE = "lock", "set-aside-"
 _MOST_SET_ASIDE = 10_000
@@ -197,6 +202,12 @@ def use_up(folder: Path) -> None:
         sync_folder(folder)
 
 
+def is_marked(folder: Path) -> bool:
+    """Whether an unfinished restore has marked this directory, so that nothing else may use or
+    change its data. `admin/backup/pods.py` explains the mark. Raises OSError."""
+    return exists(folder / RESTORING)
+
+
 class DataFolder:
     """A replica's data directory. It may be reopened after `close`."""
 
@@ -242,8 +253,8 @@ class DataFolder:
 
         Raises DataFolderInUse, DiskFull, JournalError for a newer format or an unusable directory,
         and any error of `copy_rows`. An untrusted journal is quarantined, except with `sole_voter`
-        (JournalError) or `keep_untrusted` (Halt). A recorded conflict also raises Halt. After Halt,
-        the directory stays locked.
+        (JournalError) or `keep_untrusted` (Halt). A recorded conflict and a restore's mark also
+        raise Halt. After Halt, the directory stays locked.
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -307,6 +318,8 @@ class DataFolder:
         )
 
     def _open(self) -> Opened:
+        if is_marked(self.folder):
+            raise Halt(UNFINISHED_RESTORE, UNFINISHED_REASON)
         has_journal = exists(self.folder / JOURNAL)
         if has_journal and exists(self.folder / CONFLICT):
             raise Halt(CONFLICTING_HISTORY, reason_in(self.folder / CONFLICT))

@@ -189,11 +189,12 @@ def test_a_missing_or_ambiguous_store_is_an_error(cluster, run):
 @pytest.mark.acceptance
 def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
     """It advises scaling only without such a restore, and never the repair of a fault."""
+    mark = cluster.store.folder.replica("order-0") / "restoring"
 
-    def problems(replicas, annotations):
+    def problems(replicas):
         pod = {"containers": [{"env": [{"name": f"EMPORIUM_{x}", "value": "a"} for x in GROUPS]}]}
         statefulset = {
-            "metadata": {"name": "sale-order", "annotations": annotations},
+            "metadata": {"name": "sale-order"},
             "spec": {"replicas": replicas, "template": {"spec": pod}},
         }
         (cluster.root / "statefulset").write_text(json.dumps(statefulset))
@@ -203,14 +204,16 @@ def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
     cluster.store.launcher.kill("order-0")
     try:
         eventually(lambda: main(["status", "-n", "shop"]) == 1, "an outage")
-        assert "group_stopped" not in problems(1, {})
-        stopped = problems(0, {})
+        assert "group_stopped" not in problems(1)
+        stopped = problems(0)
         assert [*stopped] == ["group_stopped"]
         assert "scale statefulset sale-order --replicas=1" in stopped["group_stopped"]
-        marked = {"emporium/replacing-data-since": "noon"}
-        assert [*problems(0, marked)] == ["unfinished_restore"]
-        assert "unfinished_restore" not in problems(1, marked)
+        mark.touch()
+        cluster.store.launcher.start("order-0")
+        eventually(lambda: [*problems(1)] == ["unfinished_restore"], "the cause")
     finally:
+        cluster.store.launcher.kill("order-0")
+        mark.unlink(missing_ok=True)
         cluster.store.launcher.start("order-0")
         wait_until_healthy(cluster.store)
 

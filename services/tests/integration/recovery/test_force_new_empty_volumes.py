@@ -2,6 +2,7 @@
 
 import io
 import sys
+from contextlib import nullcontext
 
 import pytest
 
@@ -20,26 +21,28 @@ class FakePods:
     def __init__(self, volumes, monkeypatch):
         self._volumes, self._monkeypatch = volumes, monkeypatch
         self.scale = self.wait_until_gone = self.progress = self.claim = lambda *_: ""
-        self.mark_replacing = self.scale
 
     def statefulset(self, role):
         settings = {"EDITION": "bookstore", "MODE": "raft", role.upper(): "a,b,c"}
         env = [{"name": f"EMPORIUM_{name}", "value": value} for name, value in settings.items()]
         spec = {"template": {"spec": {"containers": [{"env": env}]}}}
-        return {"metadata": {"name": role}, "spec": spec}
+        return {"metadata": {"name": f"store-{role}"}, "spec": spec}
 
     def journal(self, pod, folder):
         archive = io.BytesIO()
         in_pod.copy(self._volumes.replica(pod.removeprefix("store-")), archive)
         pods.unpack(pod, io.BytesIO(archive.getvalue()), folder)
 
-    def place(self, statefulset, number, state):
-        name = f"{statefulset['metadata']['name']}-{number}"
-        state.seek(0)
+    def waiting(self, *idle):
+        return nullcontext([pod["metadata"]["name"] for pod in idle])
+
+    def run_in(self, pod, command, source=None):
+        name = pod.removeprefix("store-").removesuffix("-volume")
         with self._monkeypatch.context() as patch:
             patch.setenv("EMPORIUM_DATA_DIR", str(self._volumes.replica(name)))
-            patch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(state.read())))
-            assert in_pod.main(["place"]) == 0
+            if source:
+                patch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(source.read())))
+            assert in_pod.main([command]) == 0
         return name
 
 

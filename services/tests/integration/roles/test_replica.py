@@ -425,3 +425,21 @@ def test_another_lease_on_old_data_is_warned_of(
         assert caplog.text.count(said) == 1
         (line,) = [record for record in caplog.records if said in record.getMessage()]
         assert vars(line)["fields"] == {"asked_ms": "50", "lease_ms": "400"}
+
+
+def test_marked_replicas_wait_unless_their_group_has_a_leader(tmp_path: Path) -> None:
+    """A restore replaces nothing until it has marked every volume, so a leader has the old data."""
+    with running(tmp_path) as group:
+        group.settled()
+        before, marks = group.lives(), [tmp_path / f"{each}/restoring" for each in range(3)]
+        for replica, mark in enumerate(marks):
+            group.stop(replica)
+            mark.touch()
+        assert all(group.start(replica).status().get("halted") for replica in range(3))
+        for replica in (1, 2):
+            group.stop(replica)
+            marks[replica].unlink()
+            group.start(replica)
+        group.settled()
+        assert group.lives() == before
+        assert not marks[0].exists()

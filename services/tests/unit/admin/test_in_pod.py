@@ -10,7 +10,7 @@ import pytest
 from emporium.admin.backup import in_pod, pods
 from emporium.core.ops import files
 from emporium.core.storage.backup import read_journal
-from emporium.core.storage.data_folder import set_aside
+from emporium.core.storage.data_folder import RESTORING, set_aside
 from emporium.core.storage.decimals_file import DECIMALS_FILE
 from emporium.core.storage.journal_failures import POISONED
 from emporium.core.storage.private_file import PRIVATE_FILE
@@ -59,7 +59,7 @@ def test_the_earlier_data_is_what_a_copy_had(tmp_path, monkeypatch, capsysbinary
     assert len(before) == (1 if is_superseded else 2)
     (replica / files.RESTORE).touch()
     set_aside(replica)
-    assert journals("earlier") == before
+    assert journals("copy") == before
 
 
 def test_its_file_names_are_those_of_a_replica():
@@ -67,7 +67,7 @@ def test_its_file_names_are_those_of_a_replica():
     markers = (files.FORMAT_1_MARKER, files.HIGH_WATER_MARK)
     notes = (POISONED, files.CONFLICT, DECIMALS_FILE, PROOFS)
     assert (*markers, files.JOURNAL, f"{files.JOURNAL}-wal", *notes) == in_pod.COPIED
-    assert in_pod._PRIVATE == PRIVATE_FILE
+    assert (in_pod._PRIVATE, in_pod.RESTORING) == (PRIVATE_FILE, RESTORING)
 
 
 @pytest.mark.parametrize("missing", ["", "emporium.core.storage.restore"])
