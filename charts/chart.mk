@@ -48,6 +48,7 @@ kind-up: kind-tools ## Create a kind cluster and install a store in it (requires
 	@kind get clusters | grep -qx emporium || \
 	  kind create cluster --name emporium --config charts/kind.yaml --wait 180s
 	@$(INSTALLER) --context=kind-emporium -- \
+	  --set acknowledge.plainHttp=true \
 	  --set frontend.service.type=NodePort,frontend.service.nodePort=30800 $(ARGS)
 	@echo "kind already serves http://127.0.0.1:8000/, so skip the port-forward."
 	@echo "To remove the cluster and its data, run: kind delete cluster --name emporium"

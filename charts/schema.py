@@ -45,7 +45,8 @@ optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.pur
   tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs, archive, restore,
   httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private,
-  monitoring.traces, image.contentTags]
+  monitoring.traces, image.contentTags, acknowledge.noArchive, acknowledge.plainHttp,
+  acknowledge.backupsInNamespace]
 # Keys without an effect, which the stored values of earlier releases have:
 retired: {monitoring: deprecatedMetrics, monitoring.prometheusRule: legacyAlertNames}
 properties:

@@ -43,6 +43,8 @@ data "helm_template" "chart_values" {
     })],
     local.restore_values,
     local.tls_values,
+    # check_shop rejects a plain shop, and names the variables to set.
+    [yamlencode({ acknowledge = { plainHttp = local.balancer_has_certificate || local.plain_shop } })],
     var.chart_values,
   )
 }
@@ -190,7 +192,7 @@ resource "terraform_data" "check_shop" {
     }
 
     precondition {
-      condition     = !local.install_store || local.edition != "shop" || local.service_type != "LoadBalancer" || local.has_certificate
+      condition     = !local.install_store || !local.plain_shop
       error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
     }
   }
@@ -204,9 +206,12 @@ locals {
     [for values in local.overrides : try(values.frontend.service.type, "")],
     [local.public_shop && var.shop_host == "" ? "LoadBalancer" : "ClusterIP"],
   )...)
-  has_certificate = var.shop_zone != "" || !local.plain_http || anytrue([
+  service_has_certificate = var.shop_zone != "" || anytrue([
     for values in local.overrides : can(values.frontend.service.annotations["service.beta.kubernetes.io/aws-load-balancer-ssl-cert"])
   ])
+  balancer_has_certificate = local.service_has_certificate || (local.public_shop && var.shop_host != "")
+
+  plain_shop = local.edition == "shop" && local.service_type == "LoadBalancer" && local.plain_http && !local.service_has_certificate
 }
 
 # Unlike a precondition, a check only warns.

@@ -32,6 +32,12 @@ locals {
 
   tls_values = var.cert_manager ? [] : [yamlencode({ tls = { certManager = { enabled = false } } })]
 
+  # The chart cannot see that a variable asks for these. Absent keys keep an adopted release's values.
+  acknowledged_values = concat(
+    var.archive == false ? [yamlencode({ acknowledge = { noArchive = true } })] : [],
+    local.balancer_has_certificate ? [yamlencode({ acknowledge = { plainHttp = true } })] : [],
+  )
+
   # An adopted release ignores these.
   default_values = concat(
     [file("${path.module}/eks-values.yaml")],
@@ -52,6 +58,7 @@ locals {
     local.archive_values,
     local.restore_values,
     local.tls_values,
+    local.acknowledged_values,
     var.chart_values,
   )
 }

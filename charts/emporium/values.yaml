@@ -292,8 +292,7 @@ backup:
   # -- Backup timeout
   deadlineSeconds: 3600
   volume:
-    # -- Existing claim for backups. If empty, the chart creates one that survives uninstalling
-    # (with S3, a temporary one per run)
+    # -- Existing claim for backups, or with a bucket for their temporary files
     existingClaim: ""
     # -- Must hold a copy of every replica volume, plus `keep` + 1 backups (1 with S3) of 1.5
     # volumes each: 6 + 8 * 1.5 = 18 GiB by default
@@ -301,7 +300,8 @@ backup:
     # -- Empty uses the default class
     storageClass: ""
   s3:
-    # -- Store backups in this S3 bucket instead of the volume
+    # -- Bucket for the backups. Without it or a claim, they go to `backups/` below `archive.url`,
+    # with the archive's credentials
     bucket: ""
     # -- Object key prefix, such as `shop/`
     prefix: ""
@@ -627,6 +627,13 @@ acknowledge:
   # -- Allow `persistence.enabled: false`. Deleting a majority of a group's pods then loses the
   # orders
   dataLossWithoutPersistence: false
+  # -- Allow removing `archive.url` from an installed store. Losing its volumes then loses the orders
+  noArchive: false
+  # -- Allow publishing a store that needs tokens without TLS in its Service or Ingress, for example
+  # because a load balancer has the certificate
+  plainHttp: false
+  # -- Keep the backups in a claim that the chart creates. It is lost with the namespace
+  backupsInNamespace: false
 
 ## Names, addresses and additions to the pods
 

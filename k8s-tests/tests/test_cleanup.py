@@ -7,7 +7,10 @@ from emporium_e2e.client import wait_until
 from emporium_e2e.workload import CHART, GONE_S, INSTALL_S, PODS, READY_S, RELEASE, STORE, Shop
 
 # Only the claims matter, so no pod is scheduled.
-VALUES = "--set=backup.enabled=true,secrets.existing=unused,nodeSelector.absent=label"
+VALUES = (
+    "--set=backup.enabled=true,acknowledge.backupsInNamespace=true,"
+    "secrets.existing=unused,nodeSelector.absent=label"
+)
 
 
 def test_deleting_the_data_keeps_the_backups(empty: Shop) -> None:

@@ -59,7 +59,7 @@ module "store" {
 output "url" { value = one(module.store[*].url) }
 """
 DEFAULT_VALUES = {
-    "acknowledge": {"fewerThanThreeReplicas": True},
+    "acknowledge": {"fewerThanThreeReplicas": True, "backupsInNamespace": True},
     "frontend": {"replicas": 1, "service": {"type": "LoadBalancer", "port": 8000}},
     "cache": {"mode": "off"},
     "order": {"replicas": 1},

@@ -42,7 +42,8 @@ def test_a_backup_of_the_cronjob_is_restored(
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.
         options = ("--set=client.job.enabled=false", "--set=backup.volume.size=1Gi")
-        shop.helm.upgrade("--set=backup.enabled=true", *options, wait_s=ROLL_S)
+        backups = "--set=backup.enabled=true,acknowledge.backupsInNamespace=true"
+        shop.helm.upgrade(backups, *options, wait_s=ROLL_S)
         assert rights_of(shop, "backup") == MATRIX["backup"]
         complete = ("wait", "--for=condition=complete", f"--timeout={BACKUP_S:g}s")
         first = "--selector=app.kubernetes.io/component=backup"

@@ -160,6 +160,23 @@ run "a_shop_over_plain_http_is_rejected" {
   expect_failures = [terraform_data.check_shop]
 }
 
+run "variables_acknowledge_what_the_chart_cannot_see" {
+  command = plan
+
+  variables {
+    archive      = false
+    shop_host    = "shop.example.org"
+    chart_values = ["edition: shop"]
+
+    load_balancer_controller = true
+  }
+
+  assert {
+    condition     = merge([for values in local.acknowledged_values : yamldecode(values).acknowledge]...) == { noArchive = true, plainHttp = true }
+    error_message = "the chart must accept the end of the archive, and a load balancer's certificate"
+  }
+}
+
 run "an_unpublished_shop_needs_no_certificate" {
   command = plan
 

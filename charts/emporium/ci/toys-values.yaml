@@ -4,6 +4,8 @@
 edition: toys
 backup:
   enabled: true
+acknowledge:
+  backupsInNamespace: true
 mode: raft
 cache:
   mode: frontend

@@ -97,6 +97,11 @@ def main() -> None:
             "private is not set, but the installed store is private. Set private=true. To make the"
             " store public, set private=false."
         )
+    if (archive := os.environ.get("INSTALLED_ARCHIVE")) and "NO_ARCHIVE_BY_DEFAULT" in os.environ:
+        sys.exit(
+            f"archive.url is not set, but the installed store archives to {archive}. Set it. To end"
+            " the archive, set acknowledge.noArchive=true."
+        )
     if skips_switch():
         sys.exit(
             "secrets.tokenRotation goes from prepare to none, which would revoke the only token"

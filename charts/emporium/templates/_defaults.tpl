@@ -19,6 +19,7 @@ are absent. Every template starts by restoring them. Templates cannot read value
 {{- include "emporium.addMissingKeys" (dict "values" .Values "defaults" $defaults) -}}
 {{- $_ := set .Values "chartDefaults" $defaults -}}
 {{- include "emporium.resolveAutomatic" . -}}
+{{- include "emporium.resolveBackups" . -}}
 {{- end -}}
 {{- end }}
 

@@ -191,6 +191,9 @@ is allowed. A schema's patterns say neither; so it has types and choices, and th
 {{- fail (printf "%s.persistence.enabled is false: deleted pods lose their data. Enable persistence, or set acknowledge.dataLossWithoutPersistence: true" $role) -}}
 {{- end -}}
 {{- end -}}
+{{- if include "emporium.backupsLackPlace" . -}}
+{{- fail "backup.enabled is true, but the backups would be lost with the namespace. Set archive.url, backup.s3.bucket or backup.volume.existingClaim, or set acknowledge.backupsInNamespace=true" -}}
+{{- end -}}
 {{- if and $v.httpRoute.enabled (not $v.httpRoute.parentRefs) -}}
 {{- fail "httpRoute.parentRefs is empty: httpRoute.enabled requires at least one Gateway" -}}
 {{- end -}}

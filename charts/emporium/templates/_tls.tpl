@@ -163,6 +163,33 @@ show an unfinished rollout. They are read only for a release that has or gets TL
 {{- end -}}
 {{- end }}
 
+{{/* Not empty if the Ingress serves a host without a certificate. */}}
+{{- define "emporium.ingressIsPlain" -}}
+{{- $ingress := .Values.ingress -}}
+{{- $certified := list -}}
+{{- range $ingress.tls }}{{ $certified = concat $certified (.hosts | default $ingress.hosts) }}{{ end -}}
+{{- if not $ingress.tls }}true{{ end -}}
+{{- range $ingress.hosts -}}
+{{- if not (or (has . $certified) (has (regexReplaceAll "^[^.]+" . "*") $certified)) }}true{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* A store whose clients send tokens is not published in clear text. The TLS of an HTTPRoute belongs
+to its Gateway, which the chart cannot read. */}}
+{{- define "emporium.checkExposure" -}}
+{{- $v := .Values -}}
+{{- $hasTokens := and (or (eq $v.edition "shop") $v.private $v.order.needsToken) (not $v.faults) -}}
+{{- if and $hasTokens (not $v.acknowledge.plainHttp) -}}
+{{- $otherwise := "If a load balancer has the certificate, or you trust the network, set acknowledge.plainHttp=true" -}}
+{{- if and (ne $v.frontend.service.type "ClusterIP") $v.tls.plainHttp -}}
+{{- fail (printf "frontend.service.type is %s, so tokens would travel in clear text. Enable TLS and set tls.plainHttp=false; see docs/operating/tls.md. %s" $v.frontend.service.type $otherwise) -}}
+{{- end -}}
+{{- if and $v.ingress.enabled (include "emporium.ingressIsPlain" .) -}}
+{{- fail (printf "ingress.tls does not cover every host, so tokens would travel in clear text. Add the hosts and their certificate there. %s" $otherwise) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* Pods two steps apart connect only at a second attempt, and pods three steps apart never do.
 A Service port that no pod has yet is dead.
 A step between those of the pods is always allowed, since it is the way out of a stalled rollout. */}}

@@ -62,15 +62,21 @@
 {{- if and $installed (not $wasPrivate) (not $v.private) (include "emporium.private" .) }}
 {{- fail "private is not set, so the shop would become private, but the installed shop is public. If visitors read its items without a token, set private=false; otherwise set private=true" }}
 {{- end }}
+{{- with dig "env" "EMPORIUM_ARCHIVE" "" $installed }}
+{{- if not (or $v.archive.url $v.acknowledge.noArchive) }}
+{{- fail (printf "archive.url is not set, but the installed store archives to %s. Set it, or upgrade with --reset-then-reuse-values. To end the archive, set acknowledge.noArchive=true" .) }}
+{{- end }}
+{{- end }}
 {{- include "emporium.checkModes" . }}
 {{- include "emporium.checkImages" . }}
-{{- include "emporium.checkTexts" . }}
 {{- include "emporium.checkArchive" . }}
+{{- include "emporium.checkTexts" . }}
 {{- include "emporium.checkMaps" . }}
 {{- include "emporium.checkEnvironment" . }}
 {{- include "emporium.checkExtras" . }}
 {{- include "emporium.checkPromises" . }}
 {{- include "emporium.checkTlsValues" . }}
+{{- include "emporium.checkExposure" . }}
 {{- include "emporium.checkTlsRollout" . }}
 {{- include "emporium.checkStorageClass" . }}
 {{- include "emporium.checkFinalize" . }}

@@ -22,7 +22,7 @@ def selects(selector, labels):
 
 def test_bulk_deletions_select_exactly_the_data_claims():
     """Deleting the backups takes a command that names their claim."""
-    documents = render("--set=backup.enabled=true")
+    documents = render("--set=backup.enabled=true,acknowledge.backupsInNamespace=true")
     claims = of_kind(documents, "PersistentVolumeClaim")
     for each in of_kind(documents, "StatefulSet"):
         claims += each["spec"].get("volumeClaimTemplates", [])

@@ -140,6 +140,15 @@ def test_only_an_explicit_value_makes_a_private_store_public():
         shrunk(shop, render("--set=edition=shop,faults=true"))
 
 
+def test_only_an_acknowledgement_ends_the_archive():
+    """A values file may lose the section by accident."""
+    archived = render("--set=archive.url=s3://books")
+    with pytest.raises(SystemExit, match=r"acknowledge\.noArchive"):
+        shrunk(archived, render())
+    assert shrunk(archived, archived) is None
+    assert shrunk(archived, render("--set=acknowledge.noArchive=true")) is None
+
+
 @pytest.mark.parametrize(
     ("steps", "rejected"),
     [

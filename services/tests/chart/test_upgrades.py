@@ -53,9 +53,10 @@ def test_reused_values_render_like_explicit_values(released, reusing):
     assert examples
     for example in examples:
         options = (f"--values={example}", "--set=secrets.existing=mine,image.tag=")
-        reused = render(*options, source=reusing)
+        consent = "--set=acknowledge.backupsInNamespace=true"
+        reused = render(*options, consent, source=reusing)
         explicit = (f"--values={released / 'values.yaml'}", "--set-json=networkPolicy.dnsTo=[]")
-        assert reused == render(*explicit, *options)
+        assert reused == render(*explicit, *options, consent)
         assert immutable_fields(reused) == immutable_fields(render(*options, source=released))
 
 
@@ -165,7 +166,7 @@ def memory_of_every_role(registry="registry.example", source=CHART, **sides):
     """The distinct (request, limit) pairs when every role has these overrides."""
     resources = {side: {"memory": quantity} for side, quantity in sides.items()}
     values = {role: {"resources": resources} for role in ROLES}
-    options = f"--set=backup.enabled=true,image.registry={registry}"
+    options = f"--set=backup.enabled=true,backup.s3.bucket=books,image.registry={registry}"
     pods = chart.pods(render(options, source=source, values=values)).values()
     assert len(pods) >= len(ROLES)
     found = [pod["containers"][0]["resources"] for pod in pods]

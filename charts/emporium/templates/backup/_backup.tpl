@@ -1,3 +1,22 @@
+{{/* Not empty if no value says where the backups go. */}}
+{{- define "emporium.backupsLackPlace" -}}
+{{- $v := .Values.backup -}}
+{{- if and $v.enabled (not (or $v.s3.bucket $v.volume.existingClaim .Values.acknowledge.backupsInNamespace)) }}true{{ end -}}
+{{- end }}
+
+{{/* Such backups go below the archive's prefix, to which its keys or its cloud role may be limited. A
+cloud role trusts only certain ServiceAccounts, so without keys the Job uses that of the archivers. */}}
+{{- define "emporium.resolveBackups" -}}
+{{- $v := .Values -}}
+{{- if and $v.archive.url (include "emporium.backupsLackPlace" .) -}}
+{{- $parts := printf "%s/backups/" (trimSuffix "/" $v.archive.url) | trimPrefix "s3://" | splitn "/" 2 -}}
+{{- $_ := merge $v.backup.s3 (dict "bucket" $parts._0 "prefix" $parts._1) (pick $v.archive "region" "endpoint" "existingSecret") -}}
+{{- if not $v.backup.s3.existingSecret -}}
+{{- $_ = merge $v.serviceAccount.existing (dict "backup" (include "emporium.accountName" (dict "root" . "role" "archive"))) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* What the backups' volume asks for. */}}
 {{- define "emporium.backupClaim" -}}
 accessModes: [ReadWriteOnce]
@@ -15,7 +34,7 @@ storageClassName: {{ . | quote }}
 {{- $backup := dict "root" . "role" "backup" "token" true -}}
 {{- $command := list "python3" "-m" "emporium.admin.backup_job" "/backups" "--store" (include "emporium.fullname" .) "--keep" (toString (int $v.keep)) -}}
 {{- if $v.s3.bucket -}}
-{{- $command = concat $command (list "--bucket" $v.s3.bucket "--prefix" $v.s3.prefix) -}}
+{{- $command = concat $command (list "--bucket" $v.s3.bucket "--prefix" (include "emporium.literal" $v.s3.prefix)) -}}
 {{- end -}}
 {{- $scratch := and $v.s3.bucket (not $v.volume.existingClaim) -}}
 backoffLimit: 2

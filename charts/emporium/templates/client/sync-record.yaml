@@ -30,5 +30,8 @@ data:
   {{- if include "emporium.private" . }}
   PRIVATE: "true"
   {{- end }}
+  {{- with .Values.archive.url }}
+  ARCHIVE: {{ quote . }}
+  {{- end }}
   HOOKS: {{ toJson $hooks | sha256sum | quote }}
 {{- end }}

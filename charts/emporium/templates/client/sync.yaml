@@ -65,6 +65,9 @@ spec:
 {{- if include "emporium.publicByDefault" . }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "PUBLIC_BY_DEFAULT" "value" "true")) }}
 {{- end }}
+{{- if not (or .Values.archive.url .Values.acknowledge.noArchive) }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "NO_ARCHIVE_BY_DEFAULT" "value" "true")) }}
+{{- end }}
 {{- if .Values.upgrade.finalize }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}
 {{- end }}
