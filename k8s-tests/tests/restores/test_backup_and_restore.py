@@ -1,11 +1,13 @@
 """`emporium backup -n` and `restore -n`, each on a store of its own."""
 
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from emporium.core.storage.data_folder import UNFINISHED_REASON
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.steps import report
@@ -83,9 +85,71 @@ def test_a_backup_replaces_newer_orders(empty: Shop, bucket: Bucket, tmp_path: P
         assert "up to date" in empty.smoke()
 
 
+def halted_replicas(shop: Shop) -> int:
+    """How many replicas report an unfinished restore."""
+    try:
+        output = shop.operate("status", "--json")
+    except ProgramError as failed:
+        output = failed.output
+    return len(set(re.findall(r"(\w+-\d) has halted: " + UNFINISHED_REASON, output)))
+
+
+@pytest.mark.usefixtures("full")
+def test_a_rollback_during_a_restore_starts_nothing(
+    empty: Shop, bucket: Bucket, tmp_path: Path
+) -> None:
+    """Two catalog replicas still have the old data, and would elect a leader. Repeating the restore
+    ends in a store that sells."""
+    backup = tmp_path / "shop.backup"
+    empty.install(
+        "--set=edition=shop,frontend.replicas=1,cache.mode=frontend,archive.replicas=1",
+        *(f"--set=archive.url=s3://{bucket.server.bucket}/archive", "--set-literal=items="),
+        *bucket.grant(empty.kubectl),
+    )
+    with empty.evidence_of_failure():
+        empty.operate("add-item", "ticket", "--price=25", "--stock=100")
+        buy(empty, 1)
+        empty.operate("backup", str(backup))
+        saved = empty.orders()
+        buy(empty, 2)
+
+        interrupt_restore(empty, backup, tmp_path)
+        empty.helm.raw("rollback", "shop", "1")
+        wait_until("all six replicas halt", READY_S, lambda: halted_replicas(empty) == 6)
+        with pytest.raises(ProgramError):
+            buy(empty, 1)
+        with pytest.raises(ProgramError) as status:
+            empty.operate("status")
+        report(status.value.output)
+
+        output = empty.operate("restore", str(backup), "--yes")
+        report(output)
+        assert "2 of 3 sales" in output
+        assert empty.orders() == saved
+        buy(empty, 1)
+
+
+@pytest.mark.usefixtures("full")
+def test_the_archive_takes_the_backups_and_is_not_dropped(empty: Shop, bucket: Bucket) -> None:
+    """Neither needs a value of its own."""
+    access = [each for each in bucket.grant(empty.kubectl) if each.startswith("--set=archive.")]
+    archive = f"--set=archive.url=s3://{bucket.server.bucket}/shop,archive.replicas=1"
+    empty.install(SMALL, archive, "--set=backup.enabled=true", *access)
+    with empty.evidence_of_failure():
+        wait_until(
+            "the first backup",
+            READY_S,
+            lambda: any(key.endswith(".backup") for key in bucket.objects("shop/backups/")),
+        )
+        assert "up to date" in empty.smoke()
+        with pytest.raises(ProgramError) as rejected:
+            empty.helm.raw("upgrade", "shop", str(CHART), SMALL)
+        assert "acknowledge.noArchive" in rejected.value.output
+
+
 @pytest.mark.usefixtures("full")
 def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> None:
-    """The sole catalog is replaced already. `status` names the cause, and no order is lost."""
+    """The sole catalog is replaced already, but no order is lost."""
     older, before = tmp_path / "older.backup", tmp_path / "before.backup"
     empty.install(SMALL)
     with empty.evidence_of_failure():
@@ -93,17 +157,9 @@ def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> Non
         empty.operate("buy", "4:1")
         saved = empty.orders()
         interrupt_restore(empty, older, tmp_path)
-        for words, expected in (
-            (["status"], "restore.md#abandoning-a-restore"),
-            (["restore", str(older)], "1 of 1 sales"),
-        ):
-            with pytest.raises(ProgramError) as failed:
-                empty.operate(*words)
-            report(failed.value.output)
-            assert expected in failed.value.output
-        with pytest.raises(ProgramError) as rejected:
-            empty.helm.raw("upgrade", "shop", str(CHART), "--reuse-values")
-        assert "restore.md#abandoning-a-restore" in rejected.value.output
+        with pytest.raises(ProgramError) as failed:
+            empty.operate("restore", str(older))
+        assert "1 of 1 sales" in failed.value.output
         report(empty.operate("backup", str(before)))
         report(empty.operate("restore", str(before), "--yes"))
         assert empty.orders() == saved
