@@ -24,7 +24,8 @@ def test_extra_rules_reach_every_pod():
         "extraIngress": [{"ports": [{"port": 15008}]}],
         "extraEgress": [{"ports": [{"port": 15012}]}],
     }
-    documents = render(*EVERYTHING, "--set=backup.s3.bucket=", values={"networkPolicy": rules})
+    no_bucket = "--set=backup.s3.bucket=,backup.volume.existingClaim=mine"
+    documents = render(*EVERYTHING, no_bucket, values={"networkPolicy": rules})
     network, mesh = Network(of_kind(documents, "NetworkPolicy")), Place("mesh", "mesh")
     for name, template in chart.pod_templates(documents).items():
         pod = Place(name, NAMESPACE, template["metadata"]["labels"])
