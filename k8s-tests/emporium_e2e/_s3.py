@@ -4,12 +4,15 @@ Pods reach nothing beyond the network namespace of the control plane, so the ser
 thread enters it and does everything that concerns the server.
 """
 
+import os
+import socket
 from collections.abc import Iterator
 from concurrent.futures import Executor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
+from unittest import mock
 from urllib.parse import urlsplit
 
 from emporium_e2e._namespaces import thread_in
@@ -80,4 +83,11 @@ def bucket_beside(cluster: Cluster, directory: Path, kind: str) -> Iterator[Buck
     host = kubectl.get("endpointslice", "kubernetes")["endpoints"][0]["addresses"][0]
     with ExitStack() as stack, thread_in(cluster, "fabric") as thread:
         starting = thread.submit(lambda: stack.enter_context(s3_server(directory, host, kind)))
-        yield Bucket(starting.result(), thread)
+        server = starting.result()
+        # Commands on this machine cannot reach the server. A closed port and explicit keys keep
+        # them from looking for credentials, and from asking AWS for a bucket of that name.
+        closed = stack.enter_context(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        endpoint = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        with mock.patch.dict(os.environ, server.environment, AWS_ENDPOINT_URL=endpoint):
+            yield Bucket(server, thread)
