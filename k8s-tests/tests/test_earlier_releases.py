@@ -114,7 +114,9 @@ def upgrade_with_backup(shop: Shop, release: str) -> None:
         shop.kubectl.text("patch", f"statefulset/{STORE}-catalog", f"--patch={patch}")
 
     keep_old_pods(1)
-    upgrade_reusing_values(shop, "--set=backup.enabled=true", wait=False)
+    upgrade_reusing_values(
+        shop, "--set=backup.enabled=true,acknowledge.backupsInNamespace=true", wait=False
+    )
     complete = ("wait", "job", BACKUP, "--for=condition=complete", f"--timeout={READY_S:g}s")
     shop.kubectl.text(*complete, deadline_s=ROLL_S)
     (container,) = shop.kubectl.get("pod", f"{STORE}-catalog-0")["spec"]["containers"]

@@ -155,6 +155,9 @@ EMPORIUM_RESTOCK_LEVEL: {{ int64 . | quote }}
 {{- end }}
 {{- if and $v.items (eq .role "catalog") }}
 EMPORIUM_ITEMS_FILE: /etc/emporium/items/items
+{{- with $v.currency }}
+EMPORIUM_CURRENCY: {{ . | quote }}
+{{- end }}
 {{- if or $v.itemsOptions.strict $v.itemsOptions.sheet $v.itemsOptions.roundPrices $v.itemsOptions.ignoreColumns }}
 EMPORIUM_ITEMS_OPTIONS: {{ toJson $v.itemsOptions | quote }}
 {{- end }}

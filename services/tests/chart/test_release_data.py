@@ -8,14 +8,18 @@ from contextlib import closing
 
 import pytest
 
-from emporium.admin.archive.outdated import expect_current_restore
+from emporium.admin.archive.ownership import first_proofs
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.pods import Pods
 from emporium.core.replication.log.halting import Halt
+from emporium.core.replication.snapshots.proofs import Proofs
 from emporium.core.storage.data_folder import DataFolder
+from emporium.core.storage.journal import RESTORED_ROWS
 from emporium.core.storage.restore import placed_backup
+from emporium.core.storage.row_table import RowsOfFile
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.chart.test_pods import root  # noqa: F401 - a fixture
 from tests.support.in_memory.archived_shop import Shop
 from tests.support.store_journals import logs_with, write_store
@@ -105,9 +109,19 @@ def archive_to(cluster, target):
     path.write_text(path.read_text().replace('"env": [', f'"env": [{variable}, '))
 
 
-def start_beside(cluster, archive):
-    """The check of a catalog pod's init container."""
-    expect_current_restore(str(archive), [cluster / "volumes/bookstore-emporium-catalog-0"], "")
+def sells_beside(cluster, archive):
+    """Whether the group of the restored volumes sells once its archiver has run."""
+    volume = cluster / "volumes/bookstore-emporium-catalog-0"
+    backup, state = (
+        placed_backup(volume, "catalog"),
+        CatalogState(RowsOfFile(volume / RESTORED_ROWS)),
+    )
+    state.resume(backup.head)
+    shop = Shop("b", restored=state)
+    shop.proofs = Proofs(first_proofs(backup))
+    with open_target(str(archive)) as objects:
+        shop.archiver(objects).sync()
+    return shop.sells
 
 
 def test_archived_orders_are_counted_before_they_are_given_up(cluster, outdated, tmp_path, run):
@@ -115,7 +129,7 @@ def test_archived_orders_are_counted_before_they_are_given_up(cluster, outdated,
     archive_to(cluster, tmp_path / "archive")
     assert "2 orders" in run("restore", outdated, *WHERE, code=2) and is_untouched(cluster)
     assert "2 orders" in run("restore", outdated, "--yes", *WHERE)
-    start_beside(cluster, tmp_path / "archive")
+    assert sells_beside(cluster, tmp_path / "archive")
 
 
 @pytest.mark.parametrize("how", ["missing", "corrupt"])
@@ -134,14 +148,15 @@ def test_an_unreadable_archive_is_named_before_the_question(cluster, outdated, t
 @pytest.mark.usefixtures("outdated")
 def test_an_archive_that_was_not_named_still_stops_the_store(cluster, tmp_path):
     """The release had no archive at the time of the restore."""
-    with pytest.raises(LocalError, match="2 orders"):
-        start_beside(cluster, tmp_path / "archive")
+    assert not sells_beside(cluster, tmp_path / "archive")
 
 
 def change_header(path, **fields):
-    """Edit a backup's first line, which has no checksum."""
+    """Edit a backup's first line."""
     header, rest = path.read_text().split("\n", 1)
-    path.write_text(f"{json.dumps(json.loads(header) | fields)}\n{rest}")
+    changed = json.loads(header) | fields
+    del changed["checksum"]
+    path.write_text(f"{json.dumps(changed)}\n{rest}")
 
 
 @pytest.mark.parametrize(

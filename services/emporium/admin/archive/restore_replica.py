@@ -38,7 +38,7 @@ from emporium.core.ops.errors import FatalError
 from emporium.core.ops.files import JOURNAL, REJOIN, RESTORE
 from emporium.core.ops.progress import ProgressLine
 from emporium.core.ops.telemetry.scrape import read_status
-from emporium.core.storage.data_folder import RESTORED, DataFolder, locked, set_aside
+from emporium.core.storage.data_folder import RESTORED, DataFolder, is_marked, locked, set_aside
 from emporium.core.storage.decimals_file import record_decimals
 from emporium.core.storage.journal import RESTORED_ROWS
 from emporium.core.storage.private_file import record_private
@@ -185,7 +185,7 @@ def _restore(given: argparse.Namespace) -> str:
     data: Path = given.data
     data.mkdir(parents=True, exist_ok=True)
     remove_abandoned(data)
-    if _is_in_use(data):
+    if is_marked(data) or _is_in_use(data):
         (data / _PENDING).unlink(missing_ok=True)
         return "Not restoring: this volume already has a store."
     (data / _PENDING).touch()

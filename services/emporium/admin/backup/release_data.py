@@ -46,13 +46,9 @@ def pulled(release: Pods, directory: Path, warn: Callable[[str], object]) -> Sto
     return folder
 
 
-def prepare(
-    release: Pods, backup: StoreBackup, source: str, directory: Path, *, confirms_archive: bool
-) -> StoreFolder:
+def prepare(release: Pods, backup: StoreBackup, source: str, directory: Path) -> StoreFolder:
     """Restore `backup` into a new directory for `pods.place`, with the release's replica counts.
-    This finds every problem with the backup or the release before a pod stops.
-    `confirms_archive` says that the operator will be asked to give up the archive's later changes.
-    """
+    This finds every problem with the backup or the release before a pod stops."""
     sets = {role: release.statefulset(role) for role in GROUPS}
     pods.check_fit(source, backup.edition, backup.price_decimals, backup.settings, sets.values())
     sizes = {role: pods.group_size(each, role) for role, each in sets.items()}
@@ -62,13 +58,8 @@ def prepare(
             f"there is no volume claim for {', '.join(missing)}",
             "a restore needs persistence; if a claim was deleted, start its pod to recreate it",
         )
-    catalog = backup.catalog
-    if confirms_archive:
-        # As with --until, the state does not name a group, so that it starts although the archive
-        # has later changes (see `outdated`).
-        catalog = replace(catalog, group=f"{catalog.group}-confirmed")
     folder = StoreFolder(directory)
-    fitted = replace(backup, replicas=sizes, catalog=catalog)
+    fitted = replace(backup, replicas=sizes)
     store_backup.restore(folder, fitted, {}, release.progress)
     return folder
 

@@ -37,9 +37,7 @@ def replace_data(
     warn = partial(console.line, style="yellow")
     store = release.find(arguments, console.progress)
     archive = pods.archive_of(store.statefulset("catalog"))
-    restored = release_data.prepare(
-        store, backup, arguments.file, scratch / "restored", confirms_archive=False
-    )
+    restored = release_data.prepare(store, backup, arguments.file, scratch / "restored")
     current = release_data.pulled(store, scratch / "current", warn)
     loss = _loss(current, backup)
     if archive:

@@ -12,6 +12,7 @@ import threading
 from collections.abc import Callable
 
 from emporium.core.contracts.health.commands import STOP_AND_RECOVER
+from emporium.core.contracts.health.kinds import UNFINISHED_RESTORE
 from emporium.core.contracts.health.leaders import NO_REPLICA
 from emporium.core.contracts.messages.failures import NotLeader
 from emporium.core.net.connection_manager import build_connections
@@ -25,7 +26,7 @@ from emporium.core.replication.effects import Received, Request, Seen
 from emporium.core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL, Halt
 from emporium.core.replication.messages import Envelope, Heartbeat
 from emporium.core.replication.snapshots.proofs import ABANDONED, RowProof
-from emporium.core.storage.data_folder import RESTORING, UNFINISHED_RESTORE, DataFolder, set_aside
+from emporium.core.storage.data_folder import RESTORING, DataFolder, set_aside
 
 Reopen = Callable[[Callable[[], None]], None]
 """Runs the given change to the data directory in another thread, then restarts the replica."""

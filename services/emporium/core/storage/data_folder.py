@@ -41,6 +41,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from emporium.core.contracts.health.commands import STOP_AND_RECOVER
+from emporium.core.contracts.health.kinds import UNFINISHED_RESTORE
 from emporium.core.ops import files
 from emporium.core.ops.clock import SYSTEM, Clock
 from emporium.core.ops.errors import Corrupt, DataFolderInUse, DiskFull, FatalError, JournalError
@@ -60,7 +61,7 @@ INTACT, FRESH, AMNESIAC = "intact", "fresh", "amnesiac"
 RESTORE, RESTORED = files.RESTORE, "restore.used"
 """The file names of a restored backup's header, before and after the new group has formed."""
 
-RESTORING, UNFINISHED_RESTORE = "restoring", "unfinished_restore"
+RESTORING = "restoring"
 """The file name of a restore's mark, and the kind of halt that it causes."""
 UNFINISHED_REASON = "a restore is unfinished"
 

@@ -465,16 +465,18 @@ def test_a_running_old_store_can_only_be_stopped(tmp_path, run):
 def test_pods_place_converts_an_old_placed_backup(tmp_path):
     """The pods receive the current format."""
 
-    def receive(_statefulset, _number, state):
-        state.seek(0)
-        return decode_backup(state.readline().decode()).ledger_length
+    def receive(_pod, _command, source):
+        received.append(decode_backup(source.readline().decode()).ledger_length)
+        return ""
 
-    calls = unpack("c35b047-plain", tmp_path)["calls"]
+    calls, received = unpack("c35b047-plain", tmp_path)["calls"], []
     env = [{"name": f"EMPORIUM_{role}", "value": "one"} for role in ("CATALOG", "ORDER")]
     env.append({"name": "EMPORIUM_EDITION", "value": "bookstore"})
-    pods = Mock(place=receive)
-    pods.statefulset.return_value = {"spec": {"template": {"spec": {"containers": [{"env": env}]}}}}
-    assert list(place(pods, StoreFolder(tmp_path / "placed"))).count(len(sales_in(calls))) == 2
+    pods = Mock(run_in=receive, waiting=lambda *_: contextlib.nullcontext([]))
+    spec = {"template": {"spec": {"containers": [{"env": env}]}}}
+    pods.statefulset.return_value = {"metadata": {"name": "shop"}, "spec": spec}
+    list(place(pods, StoreFolder(tmp_path / "placed")))
+    assert received == [len(sales_in(calls))] * 2
 
 
 def test_up_waits_as_long_as_a_migration_advances(monkeypatch):

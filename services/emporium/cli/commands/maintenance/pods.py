@@ -115,7 +115,7 @@ def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
     except BaseException:
         path.unlink(missing_ok=True)
         raise
-    console.line(f"{path}: backup of {found.made} with {found.orders('order')} orders.")
+    console.line(f"{path}: {found.orders('order')} orders, last change at {found.made}.")
     return 0
 
 

@@ -9,7 +9,9 @@ NEEDS_OPERATOR: Final = (CRITICAL, ERROR, WARNING)
 BLOCKS_ROLLOUT: Final = (CRITICAL, ERROR, PENDING)
 """The smoke test waits for problems of these severities to end, and fails at its deadline."""
 
+UNFINISHED_RESTORE: Final = "unfinished_restore"
 SEVERITY: Final = {
+    UNFINISHED_RESTORE: CRITICAL,
     "missing_orders": CRITICAL,
     "conflicting_history": CRITICAL,
     "failed_entry": CRITICAL,

@@ -9,6 +9,7 @@ from typing import Final
 
 from emporium.core.contracts.health.absence import Absence
 from emporium.core.contracts.health.commands import FORCE_NEW
+from emporium.core.contracts.health.kinds import UNFINISHED_RESTORE
 from emporium.core.contracts.health.missing_changes import OTHER_OWNER, two_ways
 from emporium.core.contracts.health.processes import Process, source_of_missing_orders
 from emporium.core.contracts.health.store_health import HealthProblem
@@ -30,6 +31,10 @@ _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _CLAIM: Final = (
     "Check that an archiver runs and can write to its target. It claims the archive 20 s after the"
     f" former owner's last write. If that store still runs, {OTHER_OWNER}."
+)
+_REPEAT: Final = (
+    "Repeat that restore or pods place, unless it still runs. To keep the earlier data, see"
+    f" {_manual('Abandoning a restore', 'restore')}."
 )
 _OF_MISSING_ORDERS: Final = (
     "missing_orders",
@@ -91,6 +96,8 @@ class Remedies:
 
     def of(self, problem: HealthProblem) -> str:
         """The remedy for a problem; empty for a kind that this release does not know."""
+        if UNFINISHED_RESTORE in self._kinds:  # it explains every other problem
+            return _REPEAT
         if self._source and problem.kind in _OF_MISSING_ORDERS:
             return _CLAIM if self._source == OWNER else self._recover_orders()
         return self._of_kind(problem)

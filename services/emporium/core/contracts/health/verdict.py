@@ -144,7 +144,7 @@ def _process_problems(
         disk = ", and its disk is full" if process.disk_is_full else ""
         yield named("process_down", _DOWN[process.state] + disk)
     elif process.halted:
-        kind = process.halted if process.halted == "conflicting_history" else "replica_halted"
+        kind = process.halted if process.halted in SEVERITY else "replica_halted"
         yield named(kind, f"has halted: {process.halted_reason.rstrip('.')}")
     elif process.starting and process.leading is None:
         yield named("replica_behind", f"is {process.starting}")

@@ -296,6 +296,7 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
             catalog(STOPPED | ARCHIVE | {"archive_problem": "the store lacks changes"}, {}, {}),
             RESTORE,
         ),
+        (catalog(*[HALTED | {"halted": "unfinished_restore"}] * 3), []),
         (MISMATCH, NEW_CATALOG),
         (MISMATCH | {"catalog-2": DEAD}, ["start catalog-2"]),
         (dict.fromkeys(CATALOG + ORDER, HALTED), [*NEW_CATALOG[:2], "group force-new order", "up"]),

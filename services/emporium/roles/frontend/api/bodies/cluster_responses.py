@@ -93,7 +93,12 @@ class Replica(Struct):
         | UnsetType
     ) = field(default=UNSET, name="archive_verified_at")
     _halted: (
-        Annotated[str, Meta(description="`untrusted_journal`, `conflicting_history` or empty")]
+        Annotated[
+            str,
+            Meta(
+                description="`untrusted_journal`, `conflicting_history`, `unfinished_restore` or empty"
+            ),
+        ]
         | UnsetType
     ) = field(default=UNSET, name="halted")
     _halted_reason: Annotated[str, Meta(description="Why it has halted")] | UnsetType = field(
