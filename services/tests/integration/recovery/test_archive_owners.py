@@ -112,12 +112,13 @@ def test_random_acts_of_an_operator(store, seed):
     """After each, the store either has every order or sells nothing, and the remedy works."""
     store.close()
     operator = Operator(store)
-    acts = sorted(name for name in vars(Operator) if not name.startswith("_"))
+    acts = [operator.lose, operator.move, operator.start_an_old_copy, operator.restore_a_file]
+    acts += [operator.omit_the_archive, operator.force_new]
     for act in Random(seed).sample(acts, 4):
         store.up()
         store.sell(1)
         assert store.run("down").returncode == 0
-        getattr(operator, act)()
+        act()
         store.up()
         if store.orders() != store.sold:
             assert not store.buy()
