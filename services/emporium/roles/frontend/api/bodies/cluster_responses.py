@@ -96,7 +96,7 @@ class Replica(Struct):
         Annotated[
             str,
             Meta(
-                description="`untrusted_journal`, `conflicting_history`, `unfinished_restore` or empty"
+                description="`untrusted_journal`, `conflicting_history`, `unfinished_restore` or empty",
             ),
         ]
         | UnsetType

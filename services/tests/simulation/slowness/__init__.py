@@ -1,0 +1,1 @@
+"""Simulations of replicas and disks that are slow, but have not failed."""
