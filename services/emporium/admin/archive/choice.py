@@ -23,34 +23,27 @@ def choose(archive: Archive, name: str, until: int) -> str:
     at the time `until` (0: at the end of the archive). Raises NoChoice, and other kinds of
     LocalError."""
     tips = archive.tips
-    if not archive.histories:
-        raise LocalError(
-            f"{archive.url}: no archive found",
-            "pass the target of `emporium up --archive`, and name any history with --history",
-        )
     if name in tips:
         return name
     if not tips:
         causes = "".join(f"; {doubt}" for doubt in archive.doubts.values())
         raise LocalError(
-            f"{archive.url}: a store has used it, but no history is readable{causes}",
-            "repair it, or restore a backup file; to start over, archive to a new prefix",
+            f"{archive.url}: no archive found with a readable history{causes}",
+            "check the target, or restore a backup file; to start over, archive to a new prefix",
         )
     if name:
         raise NoChoice(archive, f"there is no readable history {name!r}")
     verdict = decide(None, archive, is_quiet=True)
+    if verdict.action is Action.STOP and not (until and len(archive.histories) == 1):
+        raise NoChoice(archive, verdict.reason)
     used = [each for each, tip in tips.items() if tip.stamp or tip.is_partial] or list(tips)
+    current = verdict.history or (archive.claim.history if archive.claim else used[-1])
+    if current in tips and _may_have_begun(tips[current], until):
+        return current
+    # A history that was given up may be that of a drill, which ran while the store was down.
     begun = [each for each in used if _may_have_begun(tips[each], until)] or used[:1]
-    if verdict.action is not Action.STOP:
-        current = verdict.history or (archive.claim.history if archive.claim else used[-1])
-        if current in tips and _may_have_begun(tips[current], until):
-            return current
-        # A history that was given up may be that of a drill, which ran while the store was down.
-        running = [each for each in begun if tips[each].complete_until >= until]
-        return ([each for each in running if each not in archive.given_up] or running or begun)[-1]
-    if until and len(begun) == 1 and len(tips) == len(archive.histories):
-        return begun[0]
-    raise NoChoice(archive, verdict.reason)
+    running = [each for each in begun if tips[each].complete_until >= until]
+    return ([each for each in running if each not in archive.given_up] or running or begun)[-1]
 
 
 def _may_have_begun(tip: Header, time: int) -> bool:

@@ -1,17 +1,17 @@
 """Applies `ownership.decide` to a running store: claims its archive, or stops its sales."""
 
+from functools import lru_cache, partial
 from typing import Final
 
 from msgspec.structs import replace
 
 from emporium.admin.archive import claims
 from emporium.admin.archive.claims import Claim
-from emporium.admin.archive.gap import Gap, gaps_of
+from emporium.admin.archive.gap import gaps_of
 from emporium.admin.archive.layout import History, is_of_group
 from emporium.admin.archive.ownership import (
     Action,
     Archive,
-    Row,
     Store,
     Verdict,
     decide,
@@ -42,7 +42,7 @@ class Claimant:
     def __init__(self, source: Source, objects: Objects, place: str, watch: Watch) -> None:
         self._source, self._objects, self._place, self._watch = source, objects, place, watch
         self._owned: Archive | None = None  # as of the last decision, if that was to sell
-        self._gaps: dict[object, dict[Row, Gap | None]] = {}  # by the missing rows
+        self._gaps = lru_cache(1)(partial(gaps_of, objects, holds=self._holds))
 
     def look(self) -> tuple[Archive, bool]:
         """The archive's state, and whether it is quiet. Raises LocalError."""
@@ -87,12 +87,8 @@ class Claimant:
             if verdict.action is not Action.SELL:
                 raise self._stop(verdict, store, archive)
             claim, latest = self._next_claim(archive, store, page), archive.claim
-            is_claimed = latest and not latest.stopped and latest.history == claim.history
-            if (
-                verdict.is_owner
-                and is_claimed
-                and claim.given_up.items() <= archive.given_up.items()
-            ):
+            is_open = latest and not latest.stopped and latest.history == claim.history
+            if verdict.is_owner and is_open and claim.given_up.items() <= archive.given_up.items():
                 return archive
             check_target(self._objects)
             claims.succeed(self._objects, archive.number, claim)
@@ -125,16 +121,10 @@ class Claimant:
                 self._send(proof)
         if not verdict.missing:
             return NotOwner(verdict.reason, "waiting until it has stopped")
-        if verdict.missing not in self._gaps:
-            self._gaps = {
-                verdict.missing: gaps_of(self._objects, archive, verdict.missing, store.holds)
-            }
-        gaps = self._gaps[verdict.missing]
-        names = ", ".join(
-            f"{name} ({gap.extent})" if gap else name for (name, *_), gap in gaps.items()
-        )
-        items = [line for gap in gaps.values() if gap for line in gap.items]
-        problem = f"{verdict.reason} of history {names}"
+        gaps = self._gaps(verdict.missing).items()
+        names = [f"{row.history} ({gap.extent})" if gap else row.history for row, gap in gaps]
+        items = [line for _, gap in gaps if gap for line in gap.items]
+        problem = f"{verdict.reason} of history {', '.join(names)}"
         return NotOwner(problem, "; ".join([*items, PROCEDURE]))
 
     def _holds(self, row: int, chain: str) -> bool:

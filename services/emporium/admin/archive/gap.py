@@ -41,22 +41,19 @@ class Gap:
         return "; ".join([self.extent, *self.items])
 
 
-def gaps_of(
-    objects: Objects, archive: Archive, rows: Iterable[Row], holds: Holds
-) -> dict[Row, Gap | None]:
+def gaps_of(objects: Objects, rows: Iterable[Row], holds: Holds) -> dict[Row, Gap | None]:
     """What the store lacks of the history of each missing row; None if that is unreadable."""
     gaps: dict[Row, Gap | None] = dict.fromkeys(rows)
     for row in gaps:
-        if (tip := archive.tips.get(row.history)) and tip.chain == row.chain:
-            with contextlib.suppress(LocalError, Unsupported):
-                gaps[row] = _gap_in_history(History(objects, row.history), tip, holds)
+        with contextlib.suppress(LocalError, Unsupported):
+            if row.tip:
+                gaps[row] = _gap_in_history(History(objects, row.history), row.tip, holds)
     return gaps
 
 
 def omissions(objects: Objects, archive: Archive, store: Store) -> dict[Row, str]:
     """A line of text for each row whose absence keeps a store from selling beside the archive."""
-    missing = decide(store, archive, is_quiet=True).missing
-    gaps = gaps_of(objects, archive, missing, store.holds).items()
+    gaps = gaps_of(objects, decide(store, archive, is_quiet=True).missing, store.holds).items()
     return {row: f"History {row.history}: {gap or 'unreadable changes'}." for row, gap in gaps}
 
 

@@ -4,7 +4,6 @@ import contextlib
 import signal
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 from emporium.admin.archive import program
 from emporium.admin.archive.archiver import Archiver
@@ -54,9 +53,6 @@ def archiving(
         token = launcher.folder.token() or token  # the data directory may have been deleted
         return token
 
-    def report_with_prefix(line: str) -> None:
-        report(f"Archive: {line}")
-
     def ended(line: str) -> None:
         for write in (folder.archive_result_file.write_text, report):
             with contextlib.suppress(OSError):
@@ -76,7 +72,7 @@ def archiving(
         source,
         target,
         retention,
-        report_with_prefix,
+        report,
         ended,
         place=place_of(folder).id,
         watch=watch,
@@ -88,16 +84,11 @@ def archiving(
         processes.wait_gone(frontends(), KILL_WAIT_S)
 
 
-def catalogs_of(folder: StoreFolder, count: int) -> list[Path]:
-    """The directories of a store's catalog replicas."""
-    return [folder.replica(f"catalog-{number}") for number in range(count)]
-
-
 def missing_changes(target: str, folder: StoreFolder) -> str:
     """Describe the archived changes without which a store may not sell; empty if it has them all.
     Nothing is written, because the store may belong to another user. Raises LocalError."""
     described = store_in(folder)
-    catalogs = catalogs_of(folder, described["catalog"])
+    catalogs = [folder.replica(f"catalog-{number}") for number in range(described["catalog"])]
     archive = survey_in_time(target)  # first, because a running store keeps extending it
     if (store := stopped_store(catalogs, place_of(folder).id)).group:
         holds: Holds = replay_catalog(folder, described).has_sales

@@ -11,7 +11,7 @@ abandoning its proof, but only the store's own claim lifts a *fence*, whose sour
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -29,12 +29,14 @@ Holds = Callable[[int, str], bool]
 """Whether a ledger has the row with this number and hash."""
 
 
-class Row(NamedTuple):
-    """A row that a history has, or should have."""
+@dataclass(frozen=True)
+class Row:
+    """A row that a history has, or should have. `tip` is its header, if it ends the history."""
 
     history: str
     number: int
     chain: str = ""
+    tip: Header | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)
@@ -118,7 +120,7 @@ def _required(archive: Archive, *, is_owner: bool) -> Iterator[Row]:
     claim, tips = archive.claim, archive.tips
     for name, tip in tips.items():
         if tip.stamp and tip.last > archive.given_up.get(name, 0):
-            yield Row(name, tip.last, tip.chain)
+            yield Row(name, tip.last, tip.chain, tip)
     if claim and claim.row > (tips[claim.history].last if claim.history in tips else 0):
         yield Row(claim.history, claim.row, claim.chain)
     for name in () if is_owner else [claim.history] if claim else archive.histories:
@@ -161,7 +163,7 @@ def proofs_of(verdict: Verdict, group: str, archive: Archive) -> list[RowProof]:
     """The proofs with which a catalog enforces a verdict of WAIT or STOP."""
     claim = f"claim-{archive.number}@{archive.claim.time if archive.claim else 0}"
     rows = [
-        RowProof(group, f"{claim}-{chain}", ARCHIVE, n, chain) for _, n, chain in verdict.missing
+        RowProof(group, f"{claim}-{r.chain}", ARCHIVE, r.number, r.chain) for r in verdict.missing
     ]
     return rows if verdict.is_owner else [RowProof(group, claim, OWNER, 1, claim), *rows]
 

@@ -59,7 +59,7 @@ def archiving(
 
     def try_report(line: str) -> None:
         with contextlib.suppress(OSError):  # a full or closed output must not stop the archive
-            report(line)
+            report(f"Archive: {line}")
 
     def follow() -> None:
         while not stopping.is_set():
@@ -74,8 +74,8 @@ def archiving(
         checker.join()
         if _check(archiver, lambda: time.monotonic() > until):
             verified.set()
-        if has_stopped():
-            with contextlib.suppress(LocalError):  # a successor then watches the archive instead
+        with contextlib.suppress(LocalError):  # a successor then watches the archive instead
+            if has_stopped():
                 archiver.claimant.release()
 
     with open_target(target) as objects:
@@ -201,7 +201,7 @@ def run(given: argparse.Namespace, report: Report) -> int:
             source,
             given.target,
             retention,
-            lambda line: report(f"Archive: {line}"),
+            report,
             report,
             place=os.environ.get(PLACE, ""),
             ready=ready,

@@ -25,7 +25,7 @@ from emporium.admin.archive.claims import PLACE
 from emporium.admin.archive.layout import Header
 from emporium.admin.archive.ownership import Action
 from emporium.admin.archive.restore import Restored, add_options, read_archive, settings_of
-from emporium.admin.archive.starting import await_turn, place_proofs, survey_in_time
+from emporium.admin.archive.starting import NOT_COMPARED, await_turn, place_proofs, survey_in_time
 from emporium.admin.archive.survey import Watch, survey
 from emporium.admin.backup.object_store import Objects, StorageError, open_target
 from emporium.admin.backup.scratch import remove_abandoned, scratch_in
@@ -86,9 +86,8 @@ def _is_in_use(data: Path) -> bool:
     changed, or the peers that the replica waits for may have lost their volumes too.
     """
     if placed := placed_backup(data, "catalog"):
-        return not placed.group.startswith(_OWN) or (
-            (data / JOURNAL).exists() and _may_have_joined(data)
-        )
+        is_own = placed.group.startswith(_OWN)
+        return not is_own or ((data / JOURNAL).exists() and _may_have_joined(data))
     names = [each.name for each in data.iterdir()]
     if _PENDING in names and RESTORED not in names and not any(map(SET_ASIDE.fullmatch, names)):
         return has_old(data) and _may_have_joined(data)
@@ -117,30 +116,25 @@ def _check_headers(given: argparse.Namespace, chosen: Header, tips: Mapping[str,
             "private is not set, but the archived store is private",
             "set private=true; to make the store public, set private=false",
         )
-    if not given.until or given.until >= chosen.stamp:
-        _check_not_continued(given, chosen, tips, chosen.last)
 
 
-def _check_not_continued(
-    given: argparse.Namespace, chosen: Header, tips: Mapping[str, Header], rows: int
-) -> None:
-    """Raise LocalError if a store was already restored from the first `rows` rows, and has archived
-    further changes in a later history."""
+def _check_state(given: argparse.Namespace, found: Restored) -> None:
+    """Raise LocalError if the store must not start from this state. That includes a state that the
+    leftover values of an earlier restore choose again, after its store has sold."""
+    tips, rows = (
+        found.tips if given.until or given.history else {},
+        found.backup.catalog.ledger_length,
+    )
     if given.archive not in ("", given.source):
         with open_target(given.archive, patient=True) as own:
             tips = {**tips, **survey(own).tips}
     for name, tip in tips.items():
-        if tip.origin.rank > chosen.origin.rank and tip.last > tip.origin.inherited == rows:
+        if tip.origin.rank > found.tip.origin.rank and tip.last > tip.origin.inherited == rows:
             raise LocalError(
                 f"this state was restored before, and history {name} has continued from it",
                 "set restore.from to its archive, and remove restore.until and restore.history; to"
                 f" discard its changes, set restore.history={name} with restore.until",
             )
-
-
-def _check_state(given: argparse.Namespace, found: Restored) -> None:
-    """Raise LocalError if the store must not start from this state."""
-    _check_not_continued(given, found.tip, found.tips, found.backup.catalog.ledger_length)
     if found.tip.last <= found.rows_read and found.history.ledger.tip(found.tip) != found.tip:
         raise LocalError(
             "the archive is still growing, so the replicas would restore different states",
@@ -217,10 +211,9 @@ def _restore(given: argparse.Namespace) -> str:
         # Do not mark the volume as private, so that the chart's value `private` alone decides
         # whether the restored store requires tokens.
         record_private(data, private=False)
-        place(
-            data, replace(found.backup.catalog, group=f"{_OWN}-{found.backup.catalog.group}"), table
-        )
-    warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
+        catalog = found.backup.catalog
+        place(data, replace(catalog, group=f"{_OWN}-{catalog.group}"), table)
+    warnings = [*broken_rules(catalog.head), _RECONCILE]
     return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
 
 
@@ -231,7 +224,7 @@ def _place_proofs(given: argparse.Namespace) -> None:
         try:
             archive = survey_in_time(given.archive)
         except LocalError as error:
-            print(f"Warning: the data was not compared with the archive: {error}")
+            print(f"Warning: {NOT_COMPARED}: {error}")
     place_proofs(archive, given.data, os.environ.get(PLACE, ""))
 
 

@@ -22,7 +22,7 @@ from emporium.admin.backup.object_store import open_target
 from emporium.admin.inspect.quarantine import outline
 from emporium.core.contracts.health.missing_changes import OTHER_OWNER
 from emporium.core.ops.errors import JournalError
-from emporium.core.storage.data_folder import locked
+from emporium.core.storage.data_folder import DataFolder, locked
 from emporium.core.storage.proofs_file import read_proofs, write_proofs
 from emporium.core.storage.restore import placed_backup
 from emporium.core.storage.sqlite_access import connect_read_only
@@ -30,6 +30,7 @@ from emporium.local.errors import LocalError
 
 WAIT_S: Final = 5.0
 """How long an unreachable archive may delay the start of a store that has its data."""
+NOT_COMPARED: Final = "the data was not compared with the archive"
 _POLL_S: Final = 2
 
 
@@ -93,7 +94,8 @@ def place_proofs(archive: Archive | None, directory: Path, place: str) -> None:
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     with locked(directory):
         store, stored = stopped_store([directory], place), read_proofs(directory)
-        if not store.group:  # an unreadable journal may still belong to the stored proofs' group
-            write_proofs(directory, (*(each for each in stored if each.group), *store.proofs))
-        elif archive:
+        if store.group and archive:
             write_proofs(directory, proofs_at_start(store, archive))
+        elif not (store.group or DataFolder(directory).had_journal):
+            # An unreadable journal may still belong to the group of the stored proofs.
+            write_proofs(directory, (*(each for each in stored if each.group), *store.proofs))

@@ -26,9 +26,7 @@ class NoArchiveError(LocalError):
 def expect_mounted(objects: Objects) -> None:
     """Raise NoArchiveError for a directory that shows no sign of an archive. It may be a mount
     point, below which orders would be missed, and writes would fill another disk."""
-    if is_url(objects.url) or History.all(objects) or objects.get(MOUNTED) is not None:
-        return
-    if not claims.read_latest(objects)[0]:
+    if not (is_url(objects.url) or History.all(objects)) and objects.get(MOUNTED) is None:
         raise NoArchiveError(
             f"{objects.url}: no archive found",
             "mount its volume, or correct the path; only for a new archive, create the directory"

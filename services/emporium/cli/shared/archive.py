@@ -3,6 +3,7 @@
 import argparse
 
 from emporium.admin.archive.local_store import missing_changes
+from emporium.admin.archive.starting import NOT_COMPARED
 from emporium.admin.archive.verify import verify_archive
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.inspect.findings import Finding
@@ -26,7 +27,7 @@ def compare(target: str, folder: StoreFolder, console: Console) -> str | None:
     try:
         return missing_changes(target, folder)
     except LocalError as error:
-        console.line(f"Warning: the data was not compared with the archive: {error}", "yellow")
+        console.line(f"Warning: {NOT_COMPARED}: {error}", "yellow")
         return None
 
 

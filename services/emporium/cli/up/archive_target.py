@@ -8,10 +8,9 @@ from pathlib import Path
 
 from emporium.admin.archive import claims
 from emporium.admin.archive.choice import NoChoice
-from emporium.admin.archive.layout import Report
-from emporium.admin.archive.local_store import catalogs_of
-from emporium.admin.archive.ownership import Action, Archive
+from emporium.admin.archive.ownership import Action, Archive, Store
 from emporium.admin.archive.starting import (
+    NOT_COMPARED,
     OwnerRunning,
     await_turn,
     place_proofs,
@@ -42,9 +41,9 @@ class ArchiveCheck:
         self, arguments: argparse.Namespace, folder: StoreFolder, console: Console
     ) -> None:
         self._arguments, self._folder, self._console = arguments, folder, console
-        self._warn: Report = partial(console.line, style="yellow")
         self._target = chosen_settings(arguments, os.environ, folder).get("ARCHIVE", "")
         self._archive: Archive | None = None
+        self._catalogs: list[Path] = []
         self.watch = Watch()
 
     def restore_lost_store(self) -> None:
@@ -73,45 +72,41 @@ class ArchiveCheck:
 
     def await_former_owner(self, requested: RequestedStore) -> None:
         """Refuse to start a store with data beside a running owner of its archive."""
-        folder, target = self._folder, self._target
-        if not target:
-            if self._arguments.archive is None and HAD_ARCHIVE in (
-                read_json(folder.settings_file) or {}
-            ):
-                raise CommandLineError(
-                    f"{folder.root} was restored from a store that may have had an archive",
-                    "add --archive TARGET if it replaces that store, or --archive '' for a drill",
-                )
-        elif requested.existing:
-            store = stopped_store(self._catalogs(requested), place_of(folder).id)
-            try:
-                read = partial(survey_in_time, target)
-                self._archive, verdict = await_turn(read, store, self.watch, self._console.line)
-                if verdict.is_owner and self._archive.claim and self._archive.claim.stopped:
-                    # It sells from its first moment, so no other store may take it for stopped.
-                    with open_target(target) as objects:
-                        claims.succeed(objects, self._archive.number, self._archive.claim)
-                    self._archive, _ = await_turn(read, store, self.watch, self._console.line)
-            except OwnerRunning:
+        folder, target, settings = self._folder, self._target, read_json(self._folder.settings_file)
+        if not target and self._arguments.archive is None and HAD_ARCHIVE in (settings or {}):
+            raise CommandLineError(
+                f"{folder.root} was restored from a store that may have had an archive",
+                "add --archive TARGET if it replaces that store, or --archive '' for a drill",
+            )
+        self._catalogs = [folder.replica(each.name) for each in requested.plan.of("catalog")]
+        try:
+            if target and requested.existing:
+                self._compare(stopped_store(self._catalogs, place_of(folder).id))
+        except LocalError as error:
+            if isinstance(error, OwnerRunning):
                 raise
-            except LocalError as error:
-                if isinstance(error, NoArchiveError) and target != archive_of(folder):
-                    self._create(error, may_ask=True)
-                    return self.await_former_owner(requested)
-                self._warn(f"Warning: the data was not compared with the archive: {error}")
-        return None
+            if isinstance(error, NoArchiveError) and target != archive_of(folder):
+                self._create(error, may_ask=True)
+                self.await_former_owner(requested)
+            else:
+                self._console.line(f"Warning: {NOT_COMPARED}: {error}", "yellow")
 
-    def place_proofs(self, requested: RequestedStore) -> None:
+    def place_proofs(self) -> None:
         """Keep the catalog from selling before the archive's state allows it."""
-        folder = self._folder
-        for directory in self._catalogs(requested) if self._target else ():
+        for directory in self._catalogs if self._target else ():
             try:
-                place_proofs(self._archive, directory, place_of(folder).id)
+                place_proofs(self._archive, directory, place_of(self._folder).id)
             except (FatalError, OSError) as error:  # the replica then fails for the same reason
-                self._warn(f"Warning: {directory} was not compared with the archive: {error}")
+                self._console.line(f"Warning: {NOT_COMPARED}: {error}", "yellow")
 
-    def _catalogs(self, requested: RequestedStore) -> list[Path]:
-        return catalogs_of(self._folder, len(requested.plan.of("catalog")))
+    def _compare(self, store: Store) -> None:
+        read = partial(survey_in_time, self._target)
+        self._archive, verdict = await_turn(read, store, self.watch, self._console.line)
+        if verdict.is_owner and self._archive.claim and self._archive.claim.stopped:
+            # It sells from its first moment, so no other store may take it for stopped.
+            with open_target(self._target) as objects:
+                claims.succeed(objects, self._archive.number, self._archive.claim)
+            self._archive, _ = await_turn(read, store, self.watch, self._console.line)
 
     def _create(self, error: NoArchiveError, *, may_ask: bool) -> None:
         """Create the archive's directory if the operator agrees. Otherwise raise `error`."""

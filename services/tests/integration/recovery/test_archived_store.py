@@ -315,20 +315,24 @@ def test_peers_that_answer_late_still_prevent_a_restore(tmp_path, monkeypatch, w
     assert placed_backup(tmp_path / "data", "catalog") is None
 
 
-@pytest.mark.parametrize(
-    ("option", "cause"),
-    [("--edition=bookstore", "edition=shop"), (f"--history={'a' * 16}-1", "restored before")],
-)
-def test_a_pod_rejects_the_wrong_archive_by_its_headers(tmp_path, capsys, option, cause):
+def test_a_pod_rejects_the_wrong_archive_by_its_headers(tmp_path, capsys):
     """A download would fail for the missing objects instead."""
     with open_target(str(tmp_path / "archive")) as objects:
-        Shop().sell_and_archive(objects)
-        (shop := Shop("b", START + HOUR, restored(objects, tmp_path))).sell()
+        Shop().sell_and_archive(objects).history.ledger.delete()
+    assert restore_replica(objects.url, tmp_path / "data", "--edition=bookstore") == 1
+    assert "edition=shop" in capsys.readouterr().err
+
+
+def test_a_pod_restores_a_store_that_has_given_up_a_drill(tmp_path):
+    """The drill began with the same rows."""
+    with open_target(str(tmp_path / "archive")) as objects:
+        (shop := Shop()).sell_and_archive(objects)
+        Shop("b", START + HOUR, restored(objects, tmp_path)).sell_and_archive(objects)
+        shop.archiver(objects).sync()
+        shop.resume_sales()
         assert shop.archiver(objects).sync()
-    for path in tmp_path.rglob("0*.jsonl.gz"):
-        path.unlink()
-    assert restore_replica(objects.url, tmp_path / "data", f"--history={'b' * 16}-1", option) == 1
-    assert cause in capsys.readouterr().err
+    assert restore_replica(objects.url, tmp_path / "data") == 0
+    assert placed_backup(tmp_path / "data", "catalog").ledger_length == 2
 
 
 def test_a_finished_restore_outlasts_a_closed_output(tmp_path):

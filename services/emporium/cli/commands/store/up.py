@@ -150,7 +150,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
-            check.place_proofs(requested)
+            check.place_proofs()
             started, absent = _start(launcher, console, requested)
             archiver = archiving(launcher, requested.design, console.line, check.watch)
             _await_claim(launcher, stack.enter_context(archiver))

@@ -139,6 +139,7 @@ def store(monkeypatch, capsys, changes):
     return Store(monkeypatch, capsys, changes)
 
 
+MARKED = HALTED | {"halted": "unfinished_restore"}
 CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke test
     ("", {}, 0, 0),
     ("cannot_sell", {"order-0": FOLLOWER}, 1, 1),
@@ -156,6 +157,7 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
     ("diverged", {"catalog-2": {"diverged": True}}, 1, 1),
     ("process_down", {"order-1": DEAD}, 1, 1),
     ("replica_halted", {"order-1": HALTED, "observed": "voter_down"}, 1, 1),
+    ("unfinished_restore", {"order-1": MARKED}, 1, 1),
     ("replica_stuck", {"order-1": WAITING}, 1, 1),
     ("clock_offset", {"catalog-0": {"clock_offset_seconds": 11}}, 1, 0),
     ("clock_offset", {"catalog-0": {"clock_offset_seconds": -3e7}}, 1, 0),
@@ -271,6 +273,13 @@ def catalog(*statuses):
     return dict(zip(CATALOG, statuses, strict=True))
 
 
+@pytest.mark.parametrize("changes", [catalog(MARKED, MARKED, MARKED)])
+def test_no_remedy_replaces_a_group_during_an_unfinished_restore(store):
+    """Its replicas look like those of a lost majority."""
+    for problems in (store.status()[1], store.cluster["health"]["problems"]):
+        assert all("restore.md" in each["remedy"] for each in problems)
+
+
 NEW_CATALOG = ["down", "group force-new catalog", "up"]
 RESTORE = ["down", "restore", "up", "resume-sales"]
 MISMATCH = {"order-0": {"ledger_mismatch": True}}
@@ -296,7 +305,6 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
             catalog(STOPPED | ARCHIVE | {"archive_problem": "the store lacks changes"}, {}, {}),
             RESTORE,
         ),
-        (catalog(*[HALTED | {"halted": "unfinished_restore"}] * 3), []),
         (MISMATCH, NEW_CATALOG),
         (MISMATCH | {"catalog-2": DEAD}, ["start catalog-2"]),
         (dict.fromkeys(CATALOG + ORDER, HALTED), [*NEW_CATALOG[:2], "group force-new order", "up"]),

@@ -15,6 +15,8 @@ from emporium.roles.frontend.api.bodies.responses import Conclusion
 Timestamp = Annotated[int, Meta(description="Unix time in ms")]
 Object = dict[str, Any]
 
+_HALTS = "`untrusted_journal`, `conflicting_history`, `unfinished_restore` or empty"
+
 
 class FaultInForce(Struct):
     """An active fault. `from` is the other end of a cut or delay, or null for all processes."""
@@ -92,15 +94,9 @@ class Replica(Struct):
         Annotated[int | None, Meta(description="Unix time in ms; null if not verified yet")]
         | UnsetType
     ) = field(default=UNSET, name="archive_verified_at")
-    _halted: (
-        Annotated[
-            str,
-            Meta(
-                description="`untrusted_journal`, `conflicting_history`, `unfinished_restore` or empty",
-            ),
-        ]
-        | UnsetType
-    ) = field(default=UNSET, name="halted")
+    _halted: Annotated[str, Meta(description=_HALTS)] | UnsetType = field(
+        default=UNSET, name="halted"
+    )
     _halted_reason: Annotated[str, Meta(description="Why it has halted")] | UnsetType = field(
         default=UNSET, name="halted_reason"
     )
