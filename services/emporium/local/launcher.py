@@ -230,16 +230,11 @@ class Launcher:
         key = _key_from_json(content["supervisor"]) if content.get("supervisor") else None
         return key if key is not None and processes.runs(key) else None
 
-    def supervisor_level(self) -> int:
-        """The highest feature level that the release of `emporium up` supports."""
-        level = self._read_run_file().get("level")
-        return level if isinstance(level, int) else levels.BASE
-
     def restarts_with_other_code(self) -> bool:
         """Whether a running `emporium up` restarts crashed processes, and belongs to another
         release. Releases are compared by the highest feature level that they support."""
         restarts = self.restarts_crashed() and self.supervisor() is not None
-        return restarts and self.supervisor_level() != levels.NEWEST
+        return restarts and self._read_run_file().get("level") != levels.NEWEST
 
     def key(self, name: str) -> ProcessKey:
         """The running process called `name`. Raises LocalError when it is dead or unknown."""

@@ -7,6 +7,7 @@ running. Releases rely on each other's use of these two keys.
 """
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -35,8 +36,15 @@ _WAIT_S: Final = 60.0
 
 
 def program_of(folder: StoreFolder) -> object:
-    """The `PROGRAM` of the store's `up`. None for release 0.7.0, which cannot be renewed."""
+    """The `PROGRAM` of the store's `up`, or None if it recorded none."""
     return (read_run_file(folder.run_file) or {}).get("program")
+
+
+def release_of(folder: StoreFolder) -> tuple[int, int]:
+    """The major and minor version of the store's `up`; (0, 0) if it is too old to record them."""
+    program = program_of(folder)
+    found = isinstance(program, dict) and re.match(r"(\d+)\.(\d+)", str(program.get("version")))
+    return (int(found[1]), int(found[2])) if found else (0, 0)
 
 
 def renew(folder: StoreFolder, supervisor: processes.ProcessKey) -> None:

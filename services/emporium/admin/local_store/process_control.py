@@ -13,9 +13,8 @@ from emporium.local.layout import Endpoint
 from emporium.local.readiness import READ_TIMEOUT_S, status_of, wait_until_serves
 
 SERVES_S = 60.0
-OLDEST_PEER = (0, 7)
+OLDEST_PEER = (0, 8)
 """The oldest release whose processes can run beside those of this release."""
-_OLDEST_PEER_LEVEL = 8  # the highest feature level of that release
 
 Report = Callable[[str], None]
 
@@ -32,7 +31,7 @@ def require_rolling_upgrade(launcher: Launcher) -> None:
     states = launcher.states(each.name for each in launcher.plan.endpoints)
     running = [each for each in launcher.plan.endpoints if states[each.name] != "dead"]
     old = [each.name for each in running if _is_too_old(launcher, each, states[each.name])]
-    if launcher.restarts_with_other_code() and launcher.supervisor_level() < _OLDEST_PEER_LEVEL:
+    if launcher.supervisor() is not None and renewal.release_of(launcher.folder) < OLDEST_PEER:
         old.insert(0, "`emporium up`")  # it would restart a crashed process with its own code
     if old:
         oldest, command = "{}.{}.0".format(*OLDEST_PEER), launcher.folder.command
@@ -48,7 +47,7 @@ def _is_too_old(launcher: Launcher, endpoint: Endpoint, state: str) -> bool:
     """A process that does not respond is assumed to run the release of `emporium up`."""
     if state == "up" and (release := read_release(endpoint.health_address, READ_TIMEOUT_S)):
         return release < OLDEST_PEER
-    return launcher.supervisor_level() < _OLDEST_PEER_LEVEL
+    return renewal.release_of(launcher.folder) < OLDEST_PEER
 
 
 def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None:
@@ -69,7 +68,7 @@ def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: 
     try:
         require_rolling_upgrade(launcher)
         _check_can_start(launcher, left)
-        _renew_supervisor(launcher, report, warn)
+        _renew_supervisor(launcher, report)
         serving = [name for name in left if _serves(launcher, name)]
         _restart(launcher, [name for name in left if name not in serving], report)
         for done, name in enumerate(serving):
@@ -83,16 +82,9 @@ def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: 
         ) from None
 
 
-def _renew_supervisor(launcher: Launcher, report: Report, warn: Report) -> None:
+def _renew_supervisor(launcher: Launcher, report: Report) -> None:
     folder, supervisor = launcher.folder, launcher.supervisor()
-    if supervisor is None or (program := renewal.program_of(folder)) == renewal.PROGRAM:
-        return
-    if program is None:
-        warn(
-            "`emporium up` is too old to be renewed while it runs; complete the upgrade with"
-            f" {folder.command('down')}, then {folder.command('up')}"
-        )
-    else:
+    if supervisor is not None and renewal.program_of(folder) != renewal.PROGRAM:
         renewal.renew(folder, supervisor)
         report(f"`emporium up` (pid {supervisor.pid}) now runs this installation")
 

@@ -16,7 +16,7 @@ It is incremented when records are added. Existing records never change, and a n
 only to peers that know it. Two processes agree on the newest version that both know
 (`net/frames.py`).
 """
-OLDEST_MESSAGE_VERSION = 13
+OLDEST_MESSAGE_VERSION = 14
 """The oldest supported message version. It is the previous release's newest version, because
 both releases need a common version during a rolling upgrade or rollback."""
 

@@ -815,8 +815,7 @@ class CatalogService(HasReaders):
 
     def _checkpoints(self, context: Context, _request: Request) -> HeldReply:
         digests = self.state.checkpoints.digests(context.applied)
-        # Only frontends of 0.7.0 read `items`.
-        return HeldReply(CheckpointReport(context.group, digests, items=len(self.state.inventory)))
+        return HeldReply(CheckpointReport(context.group, digests))
 
     def _audit(self, context: Context, request: Request) -> HeldReply:
         query = request.payload

@@ -177,15 +177,18 @@ def test_a_supervisor_of_an_older_release_is_recognized(tmp_path):
     assert launcher.restarts_with_other_code()
 
 
-@pytest.mark.parametrize("restart", [True, False])
-def test_a_supervisor_that_would_restart_old_processes_needs_a_full_stop(restart, tmp_path):
+@pytest.mark.parametrize(
+    ("program", "too_old"),
+    [(None, True), ({"version": "0.8.0"}, False), ({"version": "0.10.0"}, False)],
+)
+def test_an_outdated_supervisor_needs_a_full_stop(program, too_old, tmp_path):
     """That holds even if no process runs its release any more."""
     launcher = Launcher(StoreFolder(tmp_path), temporary_plan(COUNTS))
-    launcher.prepare(restart=restart)
+    launcher.prepare(restart=True)
     require_rolling_upgrade(launcher)
     content = json.loads(launcher.folder.run_file.read_text())
-    launcher.folder.run_file.write_text(json.dumps(content | {"level": 7}))
-    with pytest.raises(LocalError, match="emporium up") if restart else nullcontext():
+    launcher.folder.run_file.write_text(json.dumps(content | {"program": program}))
+    with pytest.raises(LocalError, match="emporium up") if too_old else nullcontext():
         require_rolling_upgrade(launcher)
 
 

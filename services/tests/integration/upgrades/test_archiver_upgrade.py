@@ -89,11 +89,12 @@ def test_restart_renews_the_up_of_the_previous_release(store):
 
 
 @pytest.mark.slow
-def test_finalizing_waits_for_the_archiver_of_0_7_0(store):
-    """Its `up` cannot be renewed, so it blocks until it is stopped."""
+def test_the_release_before_the_previous_needs_a_full_stop(store):
+    """`restart` stops nothing, and the archive continues after the stop."""
     store.up(checkout("7f5e88bf") / "services")
-    run_apart("restart", "catalog", "order", "frontend", store.data)
-    store.expect_blocked()
+    before = store.cluster.launcher.keys()
+    run_apart("restart", "catalog", "order", "frontend", store.data, code=1)
+    assert all(map(processes.alive, before.values()))
     store.up(SERVICES)
     store.expect_new_rows_archived()
 

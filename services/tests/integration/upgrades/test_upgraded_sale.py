@@ -121,7 +121,7 @@ def stop_for_upgrade(cluster):
     before = launcher.alive_names(), launcher.keys(), launcher.plan
     for command in ("restart frontend", "start order-2", "group add catalog 3"):
         error = run_apart(*command.split(), data, code=1)
-        assert all(each in error for each in ("frontend-0", "catalog-2", "emporium down", "0.7.0"))
+        assert all(each in error for each in ("frontend-0", "catalog-2", "emporium down", "0.8.0"))
     launcher.read_plan()
     assert (launcher.alive_names(), launcher.keys(), launcher.plan) == before
     run_here("down", data)

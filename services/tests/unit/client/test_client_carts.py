@@ -45,7 +45,7 @@ def test_an_unusable_request_settles_only_a_first_attempt(rejection):
 
 
 def test_a_missing_state_is_not_reported_as_confirmed():
-    """A frontend of 0.7.0 omits it while the catalog is unavailable."""
+    """A default would report an unpaid order as paid."""
     order = {name: value for name, value in HELD.items() if name != "state"}
     with (
         gateway(respond(200, order)) as address,

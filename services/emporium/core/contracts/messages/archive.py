@@ -15,7 +15,7 @@ _LEVEL: Final = "-level-"
 
 def archiver_id(name: str, level: int) -> str:
     """The id of an archiver that reads rows up to this feature level. The level is part of the id,
-    because the catalog of release 0.7.0 rejects a report with another field."""
+    where the previous release's catalog looks for it."""
     return f"{name}{_LEVEL}{level}"
 
 

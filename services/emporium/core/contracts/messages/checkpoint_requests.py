@@ -9,10 +9,9 @@ class AskCheckpoints(Record, frozen=True):
 
 class CheckpointReport(Record, frozen=True):
     """A replica's recent state digests. `digests` pairs applied indexes with state digests, ending
-    with the current state. Only the order leader sets `ledger_mismatch`, and only the catalog sets
-    its number of `items`."""
+    with the current state. Only the order leader sets `ledger_mismatch`."""
 
     group: str
     digests: tuple[tuple[Int64, str], ...]
     ledger_mismatch: bool = False
-    items: Int64 = 0
+    items: Int64 = 0  # unused, but part of the released encoding

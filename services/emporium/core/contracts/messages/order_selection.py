@@ -65,7 +65,6 @@ class SelectOrders(Record, frozen=True):
 class SearchOrders(SelectOrders, frozen=True):
     """Like `SelectOrders`, with the further conditions of an `OrderSearch`."""
 
-    min_version: ClassVar[int] = 14
     wanted: OrderSearch
 
 

@@ -91,8 +91,8 @@ _ADJACENT = {
     "frontend_minimum_file": "frontend-minimum",
 }
 _IGNORED = (STORE_VARIABLE, f"{PREFIX}DEPRECATED_METRICS")
-"""Variables that a process accepts without reading them. The second is a setting of release 0.7.0,
-which its run.json and its pods' environments may hold."""
+"""Variables that a process accepts without reading them. The second is a retired setting, which the
+previous release accepts, so a store's run.json or environment may hold it."""
 
 
 def read(environ: Mapping[str, str], role: str = "") -> Settings:

@@ -1,7 +1,7 @@
 """The causes of a change of leader, for logs and `emporium status`. Safety never depends on
 them."""
 
-from typing import ClassVar, Final
+from typing import Final
 
 from emporium.core.replication.wire import Int64, Record
 
@@ -35,7 +35,6 @@ class TransferCause(Record, frozen=True):
     """Tells the peers why the leader of `epoch` hands over, because its own log may be deleted with
     its pod."""
 
-    min_version: ClassVar[int] = 14
     epoch: Int64
     cause: str
 
@@ -44,7 +43,6 @@ class LeaderChange(Record, frozen=True):
     """How the leader of `epoch` took over from replica `previous`, which is -1 if it knew no
     leader. `at` is in ms since 1970. A leader reports it to the frontends."""
 
-    min_version: ClassVar[int] = 14
     epoch: Int64
     previous: Int64
     cause: str

@@ -57,7 +57,7 @@ class LeaderChanges:
         peer = self.replica.peers.get(self._leader)
         if peer is None:
             return ""
-        if self.replica.leader_transferring:  # an older release announces no cause
+        if self.replica.leader_transferring:  # the announcement was lost
             stops = peer.heartbeat is not None and peer.heartbeat.shutting_down
             return causes.SHUTDOWN if stops else causes.TRANSFER
         return causes.REFUSED if peer.dead and self._suspected != causes.SILENCE else ""

@@ -52,12 +52,13 @@ def test_only_frontends_get_the_gauges():
     assert sent(STATUS, "order") == []
 
 
-def test_a_frontend_of_the_previous_release_gets_no_leader_change():
+def test_an_older_frontend_gets_no_record_that_it_does_not_know(monkeypatch):
     """It would close the stream."""
+    monkeypatch.setattr(LeaderChange, "min_version", wire.NEWEST_MESSAGE_VERSION)
     change = {"epoch": 2, "previous": 0, "cause": "shutdown", "at": 5}
     status = STATUS | {"leader_change": change}
     assert LeaderChange(**change) in sent(status)
-    assert sent(status, version=13) == sent(STATUS)
+    assert sent(status, version=wire.NEWEST_MESSAGE_VERSION - 1) == sent(STATUS)
 
 
 def test_the_cluster_document_has_the_reported_fields():

@@ -129,7 +129,7 @@ def test_an_unknown_name_is_refused_with_the_nearest_known_one() -> None:
 
 
 def test_a_retired_setting_is_accepted_and_ignored() -> None:
-    """A store that 0.7.0 started has it in run.json, or in the environment of its pods."""
+    """A store of the previous release may have it in run.json, or in its environment."""
     retired = {"EMPORIUM_DEPRECATED_METRICS": "any value"}
     assert settings.read(retired, "client") == settings.read({}, "client")
 

@@ -55,7 +55,7 @@ def test_an_open_hold_keeps_its_claim_to_an_item_that_is_off_sale(shop):
 
 
 def test_a_late_payment_is_stored_as_it_was_sent(shop):
-    """A leader of 0.7.0 compares a retry with exactly that fingerprint, and so must `apply`."""
+    """Released log entries have exactly that fingerprint, so `apply` compares a retry with it."""
     shop.wait(2_000)
     assert shop.ask(late := replacing(1, *LINES)).order.number == 2
     assert restart(shop).known(late).order.number == 2

@@ -65,7 +65,7 @@ def test_the_archive_lag_grows_without_a_working_archiver():
 
 
 def test_a_new_feature_level_needs_the_oldest_archiver_that_reports():
-    """One of release 0.7.0 has no level in its id. A failing archiver counts, a silent one not."""
+    """An id without a level counts as the oldest. A failing archiver counts, a silent one not."""
     leader = Leader()
 
     request = fx.LevelRequest(None, 9, dry_run=True, supported={})
