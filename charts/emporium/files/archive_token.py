@@ -9,10 +9,7 @@ import sys
 import time
 from pathlib import Path
 
-try:
-    from emporium.core.ops.config import token_files
-except ModuleNotFoundError:  # the values may pin the image of 0.7.0, even by its digest
-    from emporium._core.ops.config import token_files
+from emporium.core.ops.config import token_files
 
 source, directory = map(Path, sys.argv[1:])
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # process 1 has no default handler

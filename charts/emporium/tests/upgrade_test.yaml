@@ -46,7 +46,7 @@ kubernetesProvider:
       spec: {replicas: 3.0, template: *digest}
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: digest, labels: &previous {app.kubernetes.io/version: 0.7.0}}
+      metadata: {name: bookstore-emporium-catalog, namespace: digest, labels: &previous {app.kubernetes.io/version: 0.8.0}}
       spec: *byDigest
     - apiVersion: apps/v1
       kind: StatefulSet
@@ -61,7 +61,7 @@ kubernetesProvider:
       spec: &byTag
         replicas: 3.0
         volumeClaimTemplates: *claims
-        template: {spec: {containers: [{name: catalog, image: "mirror.example/emporium/catalog:0.7.0"}]}}
+        template: {spec: {containers: [{name: catalog, image: "mirror.example/emporium/catalog:0.8.0"}]}}
     - apiVersion: apps/v1
       kind: StatefulSet
       metadata: {name: bookstore-emporium-catalog, namespace: halfway, labels: *previous}
@@ -107,7 +107,7 @@ kubernetesProvider:
       spec:
         template:
           spec:
-            containers: [{name: archive, image: localhost/emporium/client:0.7.0}]
+            containers: [{name: archive, image: localhost/emporium/client:0.8.0}]
 tests:
   - it: an outdated release must be stopped first
     template: validate.yaml
@@ -175,7 +175,7 @@ tests:
   - it: the installed images can be finalized
     template: validate.yaml
     release: {namespace: previous}
-    set: {upgrade.finalize: true, image.tag: 0.7.0}
+    set: {upgrade.finalize: true, image.tag: 0.8.0}
     asserts:
       - hasDocuments: {count: 0}
   - it: a shop does not fall back to the default edition
@@ -245,4 +245,4 @@ tests:
     release: {namespace: old-archiver}
     set: {archive.url: s3://bucket, upgrade.finalize: 8}
     asserts:
-      - failedTemplate: {errorPattern: "client:0.7.0.*upgrade.finalize=false"}
+      - failedTemplate: {errorPattern: "client:0.8.0.*upgrade.finalize=false"}

@@ -88,7 +88,7 @@ def test_the_archiver_follows_every_replica_without_the_stores_secrets():
     assert chart.environment(pods[CATALOG]["containers"][0], "")["EMPORIUM_ARCHIVE"] == URL
 
 
-@pytest.mark.parametrize("release", ["", PREVIOUS_RELEASE, "7f5e88bf"])
+@pytest.mark.parametrize("release", ["", PREVIOUS_RELEASE])
 def test_the_archivers_token_follows_a_rotation(release, tmp_path):
     """The archiver waits for the token. The sidecar also runs in a pinned image."""
     pod = chart.pods(render(*BOTH))[ARCHIVER]

@@ -101,6 +101,6 @@ def test_the_sale_values_need_only_an_archive():
     ],
 )
 def test_a_shop_is_private(given, expected):
-    """Its pods get the setting either way, because the images of 0.7.0 have another default."""
+    """Its pods get the setting either way."""
     found = chart.containers(render(f"--set={given}")).values()
     assert {chart.environment(each, "").get("EMPORIUM_PRIVATE") for each in found} == {expected}
