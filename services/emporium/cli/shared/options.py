@@ -5,7 +5,7 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from emporium.cli.selection.options import Use, declare
-from emporium.cli.shared.parser import did_you_mean
+from emporium.cli.shared.usage import did_you_mean
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.contracts.rules.limits import ITEM_ID
 from emporium.local.errors import LocalError

@@ -6,17 +6,13 @@ import re
 import sys
 from collections.abc import Iterable, Sequence
 from itertools import takewhile
-from typing import Any, Final, NoReturn
+from typing import Any, NoReturn
 
-from emporium.cli.shared.parser import CommandParser, did_you_mean
 
-SYNONYMS: Final = {
-    "up": ("run", "serve"),
-    "down": ("stop", "shutdown", "quit"),
-    "status": ("ps", "health", "info"),
-    "items": ("list", "ls"),
-    "remove": ("delete", "rm"),
-}
+def did_you_mean(word: str, known: list[str]) -> str:
+    """Return "; did you mean X?" for the closest `known` word, or "" if none resembles `word`."""
+    near = difflib.get_close_matches(word, known, n=1, cutoff=0.6)
+    return f"; did you mean {near[0]}?" if near else ""
 
 
 def arguments(parser: argparse.ArgumentParser) -> list[argparse.Action]:
@@ -30,8 +26,9 @@ def subcommands(parser: argparse.ArgumentParser) -> dict[str, argparse.ArgumentP
     return next((choices for choices in found if isinstance(choices, dict)), {})
 
 
-class UsageParser(CommandParser):
-    """Accepts `help COMMAND`, and prints each error with the usage of the subcommand concerned."""
+class UsageParser(argparse.ArgumentParser):
+    """Accepts `help COMMAND`, and prints each error with the usage of the subcommand concerned.
+    Argparse suggests corrections for commands and choices, and this class does so for options."""
 
     _words: Sequence[str] = ()
 
@@ -53,7 +50,8 @@ class UsageParser(CommandParser):
             # so that the subcommand's usage is printed.
             if self._words[0] in below:
                 below[self._words[0]].error(message)
-            message = self._not_a_command(self._words[0])
+            if self._words[0].startswith("-"):
+                message = self._option_before_command(self._words[0])
         elif ": expected " not in message and (option := self._unknown_option()):
             # Argparse would report the unknown option's value as an invalid positional argument.
             message = f"unrecognized option {option!r}{self._similar_option(option)}"
@@ -63,17 +61,10 @@ class UsageParser(CommandParser):
             message += self._similar_option(surplus[1], cutoff=1)
         super().error(message)
 
-    def _not_a_command(self, word: str) -> str:
+    def _option_before_command(self, word: str) -> str:
         similar = self._similar_option(word, cutoff=0.75)
-        if word.startswith("-"):
-            advice = f"; options follow the command: {self.prog} COMMAND {word} ..."
-            return f"expected a command, not {word!r}{similar or advice}"
-        below = subcommands(self)
-        meant = [name for name in below if word in SYNONYMS.get(name, ())]
-        meant += [f"{name} {word}" for name, each in below.items() if word in subcommands(each)]
-        similar = f"; did you mean {meant[0]}?" if meant else similar
-        similar = similar or did_you_mean(word.lower(), list(below))
-        return f"unknown command {word!r}{similar or f'; `{self.prog} --help` lists the commands'}"
+        advice = f"; options follow the command: {self.prog} COMMAND {word} ..."
+        return f"expected a command, not {word!r}{similar or advice}"
 
     def _options(self) -> list[str]:
         return [option for each in arguments(self) for option in each.option_strings]

@@ -16,16 +16,9 @@ from emporium.cli.shared.usage import subcommands
 @pytest.mark.parametrize(
     ("line", "command", "advice"),
     [
-        ("statsu", "", "status?"),
-        ("help statsu", "", "status?"),
-        ("stop", "", "down?"),
-        ("finalize", "", "upgrade finalize?"),
-        ("version", "", "--version?"),
         ("--verison", "", "--version?"),
-        ("xyzzy", "", "emporium --help"),
         ("--data DIR status", "", "emporium COMMAND --data"),
         ("--json status", "", "emporium COMMAND --json"),
-        ("up --cache sever", "up", "server?"),
         ("up --editon shop", "up", "--edition?"),
         ("up --dial course -edition=shop", "up", "--edition?"),
         ("up faults", "up", "--faults?"),
@@ -33,7 +26,6 @@ from emporium.cli.shared.usage import subcommands
         ("logs -n5 --folow", "logs", "--follow?"),
         ("restock 1 -5 surplus", "restock", "surplus"),
         ("edit-item 1 --title -x", "edit-item", "--title"),
-        ("group delete catalog 2", "group", "remove?"),
         ("group --data DIR add catalog 3", "group", "emporium group COMMAND --data"),
         ("upgrade finalize --wiat 5", "upgrade finalize", "--wait?"),
     ],
@@ -46,6 +38,22 @@ def test_a_mistake_gets_advice_from_its_own_command(capsys, line, command, advic
     assert reporter == f"emporium {command}".strip()
     assert advice in error
     assert "frontend" not in error
+
+
+@pytest.mark.parametrize(
+    ("line", "meant"),
+    [
+        ("statsu", "status"),
+        ("help statsu", "status"),
+        ("up --cache sever", "server"),
+        ("group remvoe catalog 2", "remove"),
+    ],
+)
+def test_a_mistyped_command_or_choice_gets_a_suggestion(capsys, line, meant):
+    """The error names it once more than the other choices."""
+    with pytest.raises(SystemExit, match="2"):
+        build_parser(line.split()[0]).parse_args(line.split())
+    assert capsys.readouterr().err.splitlines()[-1].count(repr(meant)) == 2
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from emporium.cli.selection.options import KUBERNETES, Use, declare
 from emporium.cli.selection.release import release_of
 from emporium.cli.shared.console import Console
 from emporium.cli.shared.options import Commands, add_json, folder_of
-from emporium.cli.shared.parser import did_you_mean
+from emporium.cli.shared.usage import did_you_mean
 from emporium.core.ops.config import named_tokens
 from emporium.core.ops.config.named_tokens import NAME_RULE, RELOAD_MS, ROLES
 from emporium.core.ops.config.token_files import archive_token, read_tokens
