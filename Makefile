@@ -157,14 +157,8 @@ build/rivals/installed: requirements/rivals.txt $(READY)
 	@touch $@
 
 .PHONY: profile
-profile: $(READY) build/profile/installed ## Record flame graphs or count calls under wrk load (ARGS="--clients 32 --compare HEAD")
-	@PATH="$(CURDIR)/build/profile/bin:$$PATH" $(RUN) -m emporium.lab.bench.flame_graphs $(ARGS)
-
-build/profile/installed: requirements/profile.txt $(READY)
-	@rm -rf build/profile
-	@$(RUN) -m pip --disable-pip-version-check install --quiet --require-hashes \
-	  --target build/profile -r requirements/profile.txt
-	@touch $@
+profile: $(READY) ## Record flame graphs of a store under wrk load (ARGS="--clients 32")
+	@$(RUN) -m emporium.lab.bench.flame_graphs $(ARGS)
 
 .PHONY: evaluate
 evaluate: $(READY) ## Latency per tier, with and without cache (CLIENTS=1,3,5,9 REQUESTS=1000)
@@ -347,7 +341,7 @@ coverage: $(READY) ## Report the coverage of the in-process tests
 
 .PHONY: lock
 lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
-	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals site uwsgi; do \
+	@for name in runtime client dev local aws-stand-in checkov fuzz page rivals site uwsgi; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.15 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \

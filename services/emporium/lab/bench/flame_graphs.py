@@ -1,24 +1,30 @@
-"""`make profile`: flame graphs of a store under load, or its call counts.
+"""`make profile`: flame graphs of a store under load.
 
-py-spy samples the thread that holds the GIL in both leaders, the frontend and any cache. It does
-not pause them, because a pause interrupts system calls and makes idle loops look busy.
+`profiling.sampling` samples the thread that holds the GIL in both leaders, the frontend and any
+cache. It does not pause them, because a pause interrupts system calls and makes idle loops look
+busy.
 """
 
 import argparse
 import subprocess
 import sys
+import time
 from pathlib import Path
 
+import psutil
+
+from emporium.client.http_client import Client, NoAnswerError, StoreError
 from emporium.core.contracts.roles import GROUPS
+from emporium.core.ops.config.arguments import whole_number
+from emporium.core.ops.config.token_files import token_to_send
 from emporium.lab.bench import systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.faults.failover import primary
-from emporium.lab.bench.profiling import call_counts
-from emporium.lab.bench.profiling.call_counts import WORKING_TREE, Load, worker
+from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import CACHE_MODES
 
-PROFILER = "py-spy"
+PROFILER = (sys.executable, "-m", "profiling.sampling")
 SAMPLES_A_SECOND = 250
 WARM_S = 3
 _WORKLOADS = {
@@ -28,46 +34,76 @@ _WORKLOADS = {
 }
 
 
-def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
-    """Start py-spy, which samples the process `pid` and writes a flame graph to `path`."""
-    options = ["--nonblocking", "--gil", "--threads", "--rate", str(SAMPLES_A_SECOND)]
-    target = ["--duration", str(seconds), "--pid", str(pid), "--output", str(path)]
-    return subprocess.Popen([PROFILER, "record", *options, *target], stdout=subprocess.DEVNULL)
+def _create_items(cluster: LocalCluster, workload: wrk_workloads.Workload) -> None:
+    if workload.items:
+        with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as client:
+            try:
+                client.create_items(workload.items)
+            except (NoAnswerError, StoreError) as error:
+                raise LocalError(f"cannot create the workload's items: {error}") from None
 
 
-def _profile(load: Load, output: Path) -> int:
-    """Record the graphs and return the exit code. Raises LocalError."""
-    output.mkdir(parents=True, exist_ok=True)
-    with systems_under_test.store(3, load.cache_mode, items=wrk_workloads.ITEMS_FILE) as cluster:
-        load.warm_up(cluster, WARM_S)
-        names = {member.role: member.name for member in cluster.members()}
-        names |= {role: primary(cluster, role) for role in GROUPS}
-        paths = {name: output / f"flame-{role}.svg" for role, name in names.items()}
-        samplers = [
-            _record(worker(cluster, name), load.seconds, path) for name, path in paths.items()
-        ]
+def _load(cluster: LocalCluster, arguments: argparse.Namespace, seconds: int) -> None:
+    """Apply the load, or leave the store idle if there are no clients."""
+    if not arguments.clients:
+        time.sleep(seconds)
+        return
+    address, workload = systems_under_test.frontends_of(cluster)[0], _WORKLOADS[arguments.workload]
+    token = token_to_send(cluster.folder.sell_token_file)
+    result = wrk.run(
+        address, workload, arguments.clients, seconds, token=token, rate=arguments.rate
+    )
+    print(f"{result.rate:.0f} orders/s for {seconds} s, {result.failed} failed", file=sys.stderr)
+
+
+def _sample(master: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
+    """Start to sample the worker of the gunicorn process `master`."""
+    worker = psutil.Process(master).children()[0].pid
+    options = ["--mode=gil", "--all-threads", f"--sampling-rate={SAMPLES_A_SECOND}", "--binary"]
+    target = [f"--duration={seconds}", f"--output={path}", str(worker)]
+    return subprocess.Popen([*PROFILER, "attach", *options, *target], stdout=subprocess.DEVNULL)
+
+
+def _record(arguments: argparse.Namespace) -> list[Path]:
+    """Sample each role of a new store, and return the files of samples. Raises LocalError."""
+    arguments.output.mkdir(parents=True, exist_ok=True)
+    with systems_under_test.store(3, arguments.cache, items=wrk_workloads.ITEMS_FILE) as cluster:
+        _create_items(cluster, _WORKLOADS[arguments.workload])
+        _load(cluster, arguments, WARM_S)
+        followers = {each.name for each in cluster.members() if each.role in GROUPS}
+        followers -= {primary(cluster, role) for role in GROUPS}
+        pids = {
+            arguments.output / f"flame-{each.role}.bin": each.pid
+            for each in cluster.members()
+            if each.name not in followers
+        }
+        samplers = [_sample(pid, arguments.seconds, path) for path, pid in pids.items()]
         try:
-            result = load.run(cluster, load.seconds)
+            _load(cluster, arguments, arguments.seconds)
         finally:
             codes = [sampler.wait() for sampler in samplers]
-    if load.clients:
-        print(f"{result.rate:.0f} orders/s while sampling, {result.failed} failed", file=sys.stderr)
-    sys.stdout.writelines(f"{path}\n" for path in paths.values())
-    return int(any(codes))
+    if any(codes):
+        raise LocalError("the profiler failed", "it needs permission to read the store's memory")
+    return list(pids)
+
+
+def _draw(samples: Path, baseline: Path | None) -> None:
+    """Write the flame graph of `samples` beside them, and print its path."""
+    graph = samples.with_suffix(".html")
+    kind = f"--diff-flamegraph={baseline / samples.name}" if baseline else "--flamegraph"
+    command = [*PROFILER, "replay", kind, f"--output={graph}", str(samples)]
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+    print(graph)
 
 
 def main() -> int:
     """Profile a store."""
-    parser = argparse.ArgumentParser(description="Record flame graphs of a store, or count calls.")
+    parser = argparse.ArgumentParser(description="Record flame graphs of a store.")
     parser.add_argument(
-        "--calls", action="store_true", help="count Python calls by role and function instead"
-    )
-    parser.add_argument(
-        "--compare",
-        nargs="+",
-        default=[],
-        metavar="COMMIT",
-        help="compare the calls of two commits, or of one commit and the working tree",
+        "--baseline",
+        type=Path,
+        metavar="DIR",
+        help="color the graphs by their difference from the earlier run with --output DIR",
     )
     parser.add_argument(
         "--workload",
@@ -76,15 +112,13 @@ def main() -> int:
         help="plain orders, holds with confirmations, or such holds with a customer and a shared"
         " hall (default: order)",
     )
-    parser.add_argument(
-        "--rate", type=int, default=0, help="orders per second of all clients (default: no limit)"
-    )
-    parser.add_argument(
-        "--clients", type=int, default=1, help="concurrent clients; 0 for none (default: 1)"
-    )
-    parser.add_argument(
-        "--seconds", type=int, default=20, help="sampling duration in seconds (default: 20)"
-    )
+    for option, least, most, default, meaning in (
+        ("--rate", 0, 1_000_000, 0, "orders per second of all clients; 0 for no limit"),
+        ("--clients", 0, 10_000, 1, "concurrent clients; 0 for none"),
+        ("--seconds", 1, 3600, 20, "sampling duration in seconds"),
+    ):
+        text = f"{meaning} (default: {default})"
+        parser.add_argument(option, type=whole_number(least, most), default=default, help=text)
     parser.add_argument(
         "--output", type=Path, default=Path("output"), help="output directory (default: output)"
     )
@@ -92,31 +126,21 @@ def main() -> int:
         "--cache", choices=CACHE_MODES, default="off", help="cache mode (default: off)"
     )
     arguments = parser.parse_args()
-    load = Load(
-        _WORKLOADS[arguments.workload],
-        arguments.clients,
-        arguments.seconds,
-        arguments.cache,
-        arguments.rate,
-    )
-    for name, least in ("clients", 0), ("seconds", 1), ("rate", 0):
-        if (value := getattr(load, name)) < least:
-            parser.error(f"--{name} must be at least {least}, not {value}")
-    if arguments.output.is_file():
-        parser.error(f"--output must be a directory, but {arguments.output} is a file")
-    if arguments.compare[2:]:
-        parser.error(f"--compare takes one or two commits, not {len(arguments.compare)}")
+    output, baseline = arguments.output, arguments.baseline
+    if output.is_file():
+        parser.error(f"--output must be a directory, but {output} is a file")
+    if baseline and (baseline.resolve() == output.resolve() or not any(baseline.glob("*.bin"))):
+        parser.error(f"--baseline {baseline} must hold an earlier run, and differ from --output")
     try:
-        if load.clients:
+        if arguments.clients:
             wrk.require()
         with stop_signals_interrupt():
-            if not (arguments.calls or arguments.compare):
-                return _profile(load, arguments.output)
-            call_counts.report([*arguments.compare, WORKING_TREE][:2], load, arguments.output)
+            for samples in _record(arguments):
+                _draw(samples, baseline)
         return 0
     except KeyboardInterrupt:
         return 130
-    except OSError as error:
+    except (OSError, subprocess.CalledProcessError) as error:
         print(error, file=sys.stderr)
         return 1
     except LocalError as error:

@@ -20,7 +20,7 @@ from emporium.lab.bench.faults import failover, lasting_faults
 from emporium.lab.bench.large_stores import archiving, mass_expiry, scale
 from emporium.lab.bench.load import connections, overload, throughput, viewers
 from emporium.lab.bench.load.throughput import Effort
-from emporium.lab.bench.profiling import call_counts, one_request, process_costs
+from emporium.lab.bench.profiling import one_request, process_costs
 from emporium.lab.workload import generator
 from tests.support.shared_store import repaired
 
@@ -216,16 +216,6 @@ def test_the_hold_workload_writes_no_audit_lines():
         result = wrk.run(address, wrk_workloads.HOLD_AND_CONFIRM, 2, 2, token=token)
         assert result.completed and not result.failed
         assert "/confirm" not in (store.folder.output / "audit/frontend-0.log").read_text()
-
-
-@pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
-def test_checkouts_are_profiled_at_a_limited_rate():
-    """The load creates its own items."""
-    load = call_counts.Load(wrk_workloads.CHECKOUT, 4, 2, "off", rate=5)
-    with systems_under_test.store(1, "off") as store:
-        load.warm_up(store, 1)
-        result = load.run(store, 2)
-    assert 0 < result.rate <= 5 and not result.failed
 
 
 def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
