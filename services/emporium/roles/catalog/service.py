@@ -29,7 +29,6 @@ from emporium.core.contracts.messages.catalog_requests import (
     AskLedgerLength,
     Change,
     ChangeItem,
-    ExportItems,
     FindOutcome,
     FollowLedger,
     ForwardChange,
@@ -71,7 +70,7 @@ from emporium.core.contracts.messages.reports import (
 )
 from emporium.core.contracts.rules import limits, shop_limits
 from emporium.core.contracts.rules.extended import order_attributes, released_type
-from emporium.core.contracts.rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
+from emporium.core.contracts.rules.limits import LINEARIZABLE, TAKE_LIFE_MS
 from emporium.core.contracts.rules.plain_purchases import as_cart
 from emporium.core.node.bugs import prefetch_safely
 from emporium.core.node.node import Context, HasReaders
@@ -219,7 +218,6 @@ class CatalogService(HasReaders):
             ReadOffers: self._read_offers,
             **dict.fromkeys(audit_queries.QUERIES, self._audit),
             AskCheckpoints: self._checkpoints,
-            ExportItems: self._export,
         }
         self._archive = None if archived is None else ArchiveFeed(state, archived)
         if self._archive is not None:
@@ -808,10 +806,6 @@ class CatalogService(HasReaders):
             return Malformed("after", f"item {query.after} is not in this list")
         views = [self.state.view(item, applied) for item in page[0]]
         return ItemList(topic, tuple(views), applied, page[1])
-
-    def _export(self, context: Context, request: Request) -> HeldReply:
-        query = QueryTopic("", LOCAL, request.payload.after)
-        return HeldReply(self._found(query, context.applied))
 
     def _checkpoints(self, context: Context, _request: Request) -> HeldReply:
         digests = self.state.checkpoints.digests(context.applied)

@@ -239,13 +239,6 @@ class ItemList(Record, frozen=True):
     next: str = ""
 
 
-class ExportItems(Record, frozen=True):
-    """Read the items that follow the item `after` from this replica's applied state, for its CSV
-    file. The activity log omits this read. Response: ItemList."""
-
-    after: str
-
-
 class ChangeItem(Record, frozen=True):
     """Set the price in cents, add `restock` units (negative to remove units), or both, once per
     idempotency key. Responses: ItemChanged, ItemMissing, TakeConflict, or TakeRefused if the stock

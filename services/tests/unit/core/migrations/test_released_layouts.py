@@ -18,8 +18,8 @@ NEWEST_LEVELS = {
     "7f5e88bf": 8,
     "dc1c415c": 8,
 }
-# Messages that are never stored, and that 0.7.0 sends only to older releases.
-RETIRED = {"ArchiveGauges", "AskDigest", "AskOrderDigest", "FaultsInForce"}
+# Messages that are never stored, and that the previous release does not send.
+RETIRED = {"ArchiveGauges", "AskDigest", "AskOrderDigest", "ExportItems", "FaultsInForce"}
 
 
 def layouts_of(release):
