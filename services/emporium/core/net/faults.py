@@ -1,6 +1,6 @@
 """Injects network faults at the sender: loss, delay, duplication and one-way partitions.
 
-A rule applies to a (from, to) pair of process names such as catalog-0, where `*` matches any name.
+A rule applies to the frames for one process, such as catalog-0, or with `*` for all others.
 Every stream consults the table before it sends. An empty table costs only a check of `active`. Only
 operators and tests change it at run time. A partition (`cut`) drops frames but leaves the
 connection open, as a real network does.
@@ -60,18 +60,18 @@ class FaultTable:
         self.active = False  # whether a link has a rule
         self.disk_fails = False  # whether the next durable write fails
         self.disk_delay_ms = 0.0
-        self._rules: dict[tuple[str, str], FaultRule] = {}
+        self._rules: dict[str, FaultRule] = {}
         self._random = random.Random(seed)
         self._lock = threading.Lock()
         self._delayer = Delayer()
 
-    def set(self, to: str, rule: FaultRule, sender: str = "") -> None:
-        """Use `rule` from now on for frames from `sender` (this process) to `to`."""
+    def set(self, to: str, rule: FaultRule) -> None:
+        """Use `rule` from now on for frames to `to`."""
         with self._lock:
             rules = dict(self._rules)
-            rules.pop((sender or self.own, to), None)
+            rules.pop(to, None)
             if not rule.harmless:
-                rules[sender or self.own, to] = rule
+                rules[to] = rule
             self._rules = rules
             self.active = bool(rules)
 
@@ -137,25 +137,25 @@ class FaultTable:
         """Return the active link fault rules as JSON objects."""
         return [
             {
-                "from": sender,
+                "from": self.own,
                 "to": to,
                 "loss": rule.loss,
                 "delay_ms": rule.delay_ms,
                 "duplicate": rule.duplicate,
                 "cut": rule.cut,
             }
-            for (sender, to), rule in sorted(self._rules.items())
+            for to, rule in sorted(self._rules.items())
         ]
 
-    def cuts(self, to: str, sender: str = "") -> bool:
-        """Whether a partition drops all frames from `sender` (default: this process) to `to`."""
-        rule = self._rule(sender or self.own, to) if self.active else None
+    def cuts(self, to: str) -> bool:
+        """Whether a partition drops all frames to `to`."""
+        rule = self._rule(to) if self.active else None
         return rule is not None and rule.cut
 
-    def plan(self, to: str, sender: str = "") -> tuple[float, ...]:
+    def plan(self, to: str) -> tuple[float, ...]:
         """Decide how one frame to `to` is delivered. Returns a delay in ms for each delivery: two
         delays if the frame is duplicated, and none if it is lost."""
-        rule = self._rule(sender or self.own, to)
+        rule = self._rule(to)
         if rule is None:
             return _AT_ONCE
         with self._lock:
@@ -164,10 +164,10 @@ class FaultTable:
             copies = 2 if self._random.random() < rule.duplicate else 1
         return (rule.delay_ms,) * copies
 
-    def send(self, to: str, deliver: Callable[[], object], sender: str = "") -> bool:
+    def send(self, to: str, deliver: Callable[[], object]) -> bool:
         """Call `deliver` as the rules say: now, later, twice or not at all. False when the frame is
         lost."""
-        plan = self.plan(to, sender)
+        plan = self.plan(to)
         for delay_ms in plan:
             if delay_ms:
                 self._delayer.later(delay_ms, deliver)
@@ -175,12 +175,9 @@ class FaultTable:
                 deliver()
         return bool(plan)
 
-    def _rule(self, sender: str, to: str) -> FaultRule | None:
+    def _rule(self, to: str) -> FaultRule | None:
         rules = self._rules
-        for key in ((sender, to), (sender, EVERYBODY), (EVERYBODY, to), (EVERYBODY, EVERYBODY)):
-            if key in rules:
-                return rules[key]
-        return None
+        return rules.get(to) or rules.get(EVERYBODY)
 
 
 def _number(document: dict[str, object], name: str) -> float:

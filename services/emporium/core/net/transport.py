@@ -2,9 +2,9 @@
 
 A lease holder is a cache or frontend that may serve cached items for a limited time. The replica's
 event loop (the driver) sends through a `Transport`. `StreamTransport` uses the outgoing streams of
-`connection_manager` and the incoming streams of `internal_server`. `memory_transport` is a fake for
-tests. Sending never blocks, and makes no protocol decisions. A message that cannot be sent is
-dropped: the core retransmits its messages, and a call ends without a response.
+`connection_manager` and the incoming streams of `internal_server`. Sending never blocks, and makes
+no protocol decisions. A message that cannot be sent is dropped: the core retransmits its messages,
+and a call ends without a response.
 
 The stream depends on the message:
 
@@ -21,7 +21,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, runtime_checkable
+from typing import Protocol
 
 from msgspec import Struct
 
@@ -97,14 +97,9 @@ class Transport(Protocol):
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
         """Send messages to a replica of another group, in order."""
 
-
-@runtime_checkable
-class VitalsPublisher(Protocol):
-    """An optional interface of a transport, which sends the replica's periodic health report
-    (vitals). Without it, peers cannot detect that the replica's links or disk are slow."""
-
     def publish(self, vitals: Vitals) -> None:
-        """Send to the replicas of both groups and to the frontends."""
+        """Send the replica's periodic health report to the replicas of both groups and to the
+        frontends, which detect slow links and disks by it."""
 
 
 @dataclass(frozen=True, slots=True)

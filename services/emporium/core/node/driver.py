@@ -36,7 +36,7 @@ from msgspec import structs
 from emporium.core.net.connection_manager import Done
 from emporium.core.net.gathering import all_gathered, gathered
 from emporium.core.net.streams import after_records, frame_bytes
-from emporium.core.net.transport import Transport, VitalsPublisher
+from emporium.core.net.transport import Transport
 from emporium.core.node.large_events import LARGE_BYTES, LargeEvent, LargeEvents
 from emporium.core.ops.clock import Clock
 from emporium.core.ops.errors import FatalError
@@ -184,7 +184,6 @@ class Driver:
         self._status_requests: deque[queue.SimpleQueue[dict[str, Any]]] = deque()
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
-        self._publisher: VitalsPublisher | None = None
         self._persisted = 0  # the number of consecutive steps that wrote to the journal
         self._sync_ms: float | None = None  # the duration of the last write, if it synced
         self._waits = False  # the node needs the `Persisted` event of the last write at once
@@ -208,7 +207,6 @@ class Driver:
     def start(self, transport: Transport) -> None:
         """Start the stepping and heartbeat threads."""
         self._transport = transport
-        self._publisher = transport if isinstance(transport, VitalsPublisher) else None
         self._threads = [
             threading.Thread(target=self._run, name="driver", daemon=True),
             threading.Thread(target=self._repeat_heartbeats, args=(transport,), daemon=True),
@@ -473,8 +471,8 @@ class Driver:
             transport.notify(holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
             self._heartbeat = None  # stop repeating a heartbeat that claims leadership
-        if effects.vitals is not None and self._publisher is not None:
-            self._publisher.publish(effects.vitals)
+        if effects.vitals is not None:
+            transport.publish(effects.vitals)
         if effects.persist is not None:
             self._write(effects.persist)
         if effects.proofs is not None:

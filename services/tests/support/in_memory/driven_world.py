@@ -90,6 +90,10 @@ class World:
         """To everybody."""
         self.happened.append(heartbeat)
 
+    def publish(self, vitals: object) -> None:
+        """To the replicas and frontends."""
+        self.happened.append(vitals)
+
     def notify(self, holder: str, message: object) -> None:
         """To a holder."""
         self.happened.append(("tell", holder, message))

@@ -13,13 +13,12 @@ def test_an_empty_fault_table_is_inactive_and_neither_drops_nor_delays_frames() 
     assert not table.cuts("catalog-1")
 
 
-def test_a_partition_rule_affects_one_direction_and_one_receiver() -> None:
+def test_a_partition_rule_affects_one_receiver() -> None:
     table = FaultTable("catalog-0")
     table.set("catalog-1", FaultRule(cut=True))
     assert table.cuts("catalog-1")
     assert table.plan("catalog-1") == ()
     assert table.plan("catalog-2") == (0.0,)
-    assert not table.cuts("catalog-0", sender="catalog-1")
 
 
 def test_a_rule_for_one_receiver_overrides_the_wildcard_rule() -> None:

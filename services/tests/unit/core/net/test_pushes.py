@@ -8,7 +8,6 @@ from emporium.core.contracts.messages.catalog_requests import FollowLedger, Ledg
 from emporium.core.net.connection_manager import Addresses, ConnectionManager
 from emporium.core.net.faults import FaultTable
 from emporium.core.net.frames import Peer, Push
-from emporium.core.net.memory_transport import MemoryNetwork, MemoryTransport
 from emporium.core.net.streams import credentials_of
 from emporium.core.net.transport import Identity, StreamTransport
 from emporium.core.ops.clock import SYSTEM
@@ -79,18 +78,6 @@ def test_the_catalog_drops_messages_pushed_by_a_frontend_or_a_cache(sender: Peer
     finally:
         catalog.close()
     assert delivered == []
-
-
-def test_the_memory_transport_delivers_a_push_only_to_a_started_replica() -> None:
-    network, delivered = MemoryNetwork(SYSTEM), []  # type: tuple[MemoryNetwork, list[object]]
-    catalog, order = (
-        MemoryTransport(network, Identity(own, "i", lambda: "g"), (0, 1), queue(delivered))
-        for own in (CATALOG, ORDER)
-    )
-    catalog.push("order", 1, (PART,))
-    order.start()
-    catalog.push("order", 1, (PART,))
-    assert delivered == [Pushed("catalog", 0, (PART,))]
 
 
 def test_pushed_messages_that_together_exceed_the_frame_size_limit_all_arrive_in_order():

@@ -100,12 +100,8 @@ def test_the_calls_of_a_step_share_a_frame() -> None:
     assert frames == [[b"call"] * 3]
 
 
-@pytest.mark.parametrize("publishes", [True, False])
-def test_vitals_are_optional_for_a_transport(publishes) -> None:
-    """A transport written for release b93e8d8 has no `publish`."""
+def test_vitals_are_published() -> None:
     world, waiter, vitals = World(), Waiter(), Vitals("catalog", 0, 0.0, ())
-    if publishes:
-        world.publish = world.happened.append
 
     def react(events: list[object], effects: Effects) -> None:
         if any(isinstance(event, Request) for event in events):
@@ -117,7 +113,7 @@ def test_vitals_are_optional_for_a_transport(publishes) -> None:
         driver.submit(request())
         eventually(lambda: waiter.wait(0) or world.fatal, "the end of the step")
     assert not world.fatal
-    assert world.happened == ([vitals] if publishes else [])
+    assert world.happened == [vitals]
 
 
 def test_what_comes_while_the_disk_syncs_is_one_step() -> None:
