@@ -253,11 +253,9 @@ class Misdirected(RequestError):
     slug = "misdirected"
     title = "Not the leader"
 
-    def __init__(self, hint: int = -1, epoch: int = 0, detail: str = "") -> None:
+    def __init__(self, hint: int = -1, epoch: int = 0) -> None:
         """`hint` is the leader's id, or -1 if unknown, and `epoch` is that leader's epoch."""
-        super().__init__(
-            detail or (f"replica {hint} is the leader" if hint >= 0 else "no leader is known")
-        )
+        super().__init__(f"replica {hint} is the leader" if hint >= 0 else "no leader is known")
         self.hint = hint
         self.epoch = epoch
 

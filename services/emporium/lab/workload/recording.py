@@ -24,7 +24,7 @@ from emporium.lab.downtime import Downtime
 from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
 from emporium.lab.workload.buyer import USUAL_QUANTITIES, Buyer, Shopping, StoreFeatures
 from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
-from emporium.lab.workload.store import ClientLog, Store
+from emporium.lab.workload.store import Store
 
 SCARCE_SHARE = 0.02
 JOIN_S = 45.0
@@ -72,7 +72,6 @@ class Load:
         frontends: Sequence[str],
         recorder: Recorder,
         settings: LoadSettings | None = None,
-        log: ClientLog | None = None,
         *,
         sells: bool = False,
         operator_token: Callable[[], str] | None = None,
@@ -84,7 +83,6 @@ class Load:
         self.errors: list[str] = []
         self._frontends = list(frontends)
         self._recorder = recorder
-        self._log = log
         self.operator_token = operator_token
         self._sell_share = self.settings.sell_share if sells else 0.0
         self._engine = LoadEngine[None](self.settings.seed, self._failed)
@@ -157,7 +155,6 @@ class Load:
             name=f"{role}{number}",
             first=number,
             recorder=recorder,
-            log=self._log,
             token=token,
             retry_s=self.settings.deadline_s,
         )

@@ -4,14 +4,13 @@ Only the first order goes through the catalog's state machine. The others are mo
 ledger row. That is several times as fast as placing every order, and keeps none of them in memory.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
 
 from emporium.contracts.activity import InitialItem
-from emporium.core.contracts.messages.events import OrderChange
 from emporium.core.contracts.messages.shop_requests import CartLine, PlaceOrder
 from emporium.core.ledger.json_text import dump
 from emporium.core.ledger.records import order_change_of
@@ -33,15 +32,9 @@ ITEM: Final = "earlier"
 FINGERPRINT: Final = "0" * 16
 
 
-def write_store(
-    folder: StoreFolder,
-    orders: int,
-    progress: Progress,
-    vary: Callable[[OrderChange], OrderChange] = lambda change: change,
-) -> None:
+def write_store(folder: StoreFolder, orders: int, progress: Progress) -> None:
     """Write the data directory of a store with one replica per group, as a pending restore: each
-    replica gets a snapshot and a table of ledger rows to start from. `vary` may change the
-    attributes of each order after the first. Raises OSError."""
+    replica gets a snapshot and a table of ledger rows to start from. Raises OSError."""
     folder.make()
     path = folder.root / "table"
     table = RowsOfFile(path)
@@ -51,7 +44,7 @@ def write_store(
     catalog.stamp = order.stamp = SYSTEM.stamp_ms()
     cart = PlaceOrder(random_key(), (CartLine(ITEM, 1),), random_key())
     catalog.ordering.place(0, catalog.stamp, cart, FINGERPRINT)
-    write_rows(path, chain(catalog.rows.texts(), _copies(catalog, orders, progress, vary)), _keys)
+    write_rows(path, chain(catalog.rows.texts(), _copies(catalog, orders, progress)), _keys)
     (last,) = decode_rows(table.after(table.last - 1, 1))
     catalog.ledger.resume(last.number, last.chain)
     catalog.inventory.buy(catalog.inventory[ITEM], orders - 1)
@@ -62,17 +55,12 @@ def write_store(
     place_replicas(folder, path, heads, (last.number, last.chain), progress, replicas=1)
 
 
-def _copies(
-    catalog: CatalogState,
-    orders: int,
-    progress: Progress,
-    vary: Callable[[OrderChange], OrderChange],
-) -> Iterator[str]:
+def _copies(catalog: CatalogState, orders: int, progress: Progress) -> Iterator[str]:
     """Yield the ledger rows of all orders after the first, as `Ledger.add_event` writes them."""
     first = catalog.ledger.record(catalog.ledger.length)
     placed, link = order_change_of(first), first.chain
     for row, number in enumerate(range(2, orders + 1), first.number + 1):
-        change = vary(replace(placed, number=number, customer=random_key()))
+        change = replace(placed, number=number, customer=random_key())
         hashed = dump((row, random_key(), number, first.stamp, FINGERPRINT, change))
         link = first_chain(link + hashed)
         yield f'{hashed[:-1]},"{link}",0]'
