@@ -57,14 +57,24 @@ def test_every_make_target_that_is_named_exists() -> None:
     assert not lost, "\n".join(["No such target:", *lost])
 
 
+def diagram() -> str:
+    """Render `TRANSITIONS` as a Mermaid state diagram, for docs/internals/protocols.md."""
+    lines = ["stateDiagram-v2", f"    [*] --> {states.State.EMPTY.value}"]
+    # Mermaid rejects a hyphen in a state's id.
+    lines += (f'    state "{s.value}" as {s.name.lower()}' for s in states.State if "-" in s.value)
+    for (start, end), why in states.TRANSITIONS.items():
+        lines.append(f"    {start.name.lower()} --> {end.name.lower()}: {why}")
+    return "\n".join(lines)
+
+
 def test_the_drawn_states_are_those_of_the_code() -> None:
     """The protocols page shows exactly the transitions that `replication/states.py` allows."""
     text = (ROOT / "docs/internals/protocols.md").read_text(encoding="utf-8")
     drawn = re.search(r"<!-- states -->\n```mermaid\n(.*?)\n```\n<!-- /states -->", text, re.DOTALL)
-    if drawn is None or drawn.group(1) != states.diagram():
+    if drawn is None or drawn.group(1) != diagram():
         pytest.fail(
             "Between <!-- states --> and <!-- /states --> docs/internals/protocols.md needs this:\n"
-            + states.diagram(),
+            + diagram(),
             pytrace=False,
         )
 

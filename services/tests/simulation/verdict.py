@@ -17,12 +17,13 @@ from emporium.core.contracts.rules.used_items import used_lines
 from emporium.core.ledger.order_book import OrderBook
 from emporium.core.ledger.records import order_change_of, order_of
 from emporium.core.replication.settings import DRIFT
-from emporium.lab.checkers import conservation, linearizability
+from emporium.lab.checkers import linearizability
 from tests.simulation.clients.venue import ROOMS
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS
 from tests.simulation.replica import Replica
 from tests.simulation.world import NANOSECONDS, SimulationFailure
+from tests.support.idle_store import check_all
 
 if TYPE_CHECKING:
     from tests.simulation.run import Store
@@ -143,7 +144,7 @@ def audit(store: Store) -> list[Finding]:
         for each in _all_orders(ledger)
     ]
     reduced = [*(item for item, _, _ in ITEMS), *ROOMS] if store.plan.shoppers else []
-    return conservation.check_all(_digests(store), orders, store.history, reduced)
+    return check_all(_digests(store), orders, store.history, reduced)
 
 
 def check_old_levels(store: Store) -> None:

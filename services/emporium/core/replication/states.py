@@ -38,13 +38,3 @@ TRANSITIONS: dict[tuple[State, State], str] = {
     (State.TRANSFERRING, State.FOLLOWER): "newer epoch observed, or no majority for a timeout",
 }
 """The allowed (from, to) transitions with their causes. `Core.become` raises on any other."""
-
-
-def diagram() -> str:
-    """Render `TRANSITIONS` as a Mermaid state diagram, for docs/internals/protocols.md."""
-    lines = ["stateDiagram-v2", f"    [*] --> {State.EMPTY.value}"]
-    # Mermaid rejects a hyphen in a state's id.
-    lines += (f'    state "{s.value}" as {s.name.lower()}' for s in State if "-" in s.value)
-    for (start, end), why in TRANSITIONS.items():
-        lines.append(f"    {start.name.lower()} --> {end.name.lower()}: {why}")
-    return "\n".join(lines)

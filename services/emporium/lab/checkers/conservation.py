@@ -1,8 +1,8 @@
 """Checks that no purchase was lost, duplicated or oversold, and that the replicas agree.
 
 Each check is a pure function of digests (each replica's summary of its state), orders and a
-history, and returns a `Finding`. `check_all` needs an idle store whose replicas have converged.
-In a busy store, each digest must be compared with the orders at its own position of the ledger.
+history, and returns a `Finding`. In a busy store, each digest must be compared with the orders at
+its own position of the ledger.
 """
 
 from collections import Counter
@@ -189,21 +189,3 @@ def replicas_equal(digests: Iterable[Digest]) -> Finding:
     if len(ledgers) > 1 and not wrong:
         wrong.append(f"the groups' ledgers differ: {sorted(ledgers)}")
     return _finding("replicas equal", wrong, f"{len(replicas)} replicas")
-
-
-def check_all(
-    digests: Sequence[Digest],
-    orders: Sequence[Order],
-    history: Sequence[Operation],
-    reduced: Container[str] = (),
-) -> list[Finding]:
-    """Run all checks of this module. For `reduced`, see `nothing_oversold`."""
-    length = max((digest.length for digest in digests), default=0)
-    return [
-        replicas_equal(digests),
-        conserved(digests, lambda _: orders),
-        nothing_oversold(digests, orders, reduced),
-        numbers_without_gap(orders, length),
-        one_order_per_request(orders),
-        acknowledged_are_there(orders, history),
-    ]

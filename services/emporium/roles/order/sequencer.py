@@ -19,7 +19,7 @@ from emporium.core.contracts.messages.catalog_requests import LedgerRecord, Sale
 from emporium.core.contracts.messages.clock import ClockShifted
 from emporium.core.ledger.received_rows import ReceivedRow, required_level
 from emporium.core.ledger.records import continues, order_count
-from emporium.core.ledger.sales import chain_of, check_side, row_of
+from emporium.core.ledger.sales import chain_of, check_side
 from emporium.core.replication.feature_levels import levels
 
 BUFFER_LIMIT = 1_024
@@ -42,13 +42,6 @@ class SaleSequencer:
         self.reach_chain = chain
         self.clock_shifts: list[tuple[int, int]] = []  # (row, shift) of clock resets, newest first
         self._conflict: LedgerRecord | None = None
-
-    def add(self, sale: LedgerRecord, text: str = "") -> bool:
-        """Add a row, with its encoded text if available. Return False if the row is already known,
-        belongs to another ledger, or does not fit in the buffer."""
-        is_new = sale.number not in self._buffer
-        self.extend([(sale, text or row_of(0, sale))])
-        return is_new and sale.number in self._buffer
 
     def extend(self, rows: Iterable[ReceivedRow]) -> None:
         """Buffer the rows that are new, and verify their hash chain up to the first gap."""

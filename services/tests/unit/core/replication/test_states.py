@@ -12,7 +12,7 @@ from emporium.core.replication.effects import Durable
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.snapshots.rows import NoTable, Rows
 from emporium.core.replication.state_machine import Outcome
-from emporium.core.replication.states import TRANSITIONS, InvariantError, State, diagram
+from emporium.core.replication.states import TRANSITIONS, InvariantError, State
 
 
 class Nothing:
@@ -76,12 +76,3 @@ def test_the_core_allows_only_the_state_transitions_in_the_table(start: State, e
     else:
         with pytest.raises(InvariantError):
             replica.become(end)
-
-
-def test_the_state_diagram_shows_every_transition() -> None:
-    """docs/internals/protocols.md shows the diagram. Mermaid rejects a hyphen in a state's id."""
-    lines = diagram().splitlines()
-    assert len(lines) == len(TRANSITIONS) + 3
-    assert '    state "pre-candidate" as pre_candidate' in lines
-    for (start, end), why in TRANSITIONS.items():
-        assert f"    {start.name.lower()} --> {end.name.lower()}: {why}" in lines

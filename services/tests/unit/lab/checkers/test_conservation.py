@@ -8,8 +8,8 @@ import pytest
 from emporium.admin.inspect.digests import Digest
 from emporium.admin.inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Order
-from emporium.lab.checkers.conservation import check_all
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
+from tests.support.idle_store import check_all
 
 World = tuple[list[Digest], list[Order], list[Operation]]
 

@@ -28,6 +28,7 @@ from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.sequencer import SaleSequencer
 from tests.support.in_memory.restarts import restarted
+from tests.support.in_memory.sequencing import offer
 from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 HALL = (("hall", 1),)
@@ -385,9 +386,9 @@ def test_both_ledger_rows_of_an_order_replacement_stay_in_one_log_entry_and_one_
     ledger = shop.state.ledger
     *_, placed, released, new = ledger.after(0, ledger.length, 99)
     sequencer = SaleSequencer(placed.number, placed.chain)
-    sequencer.add(released)
+    offer(sequencer, released)
     assert sequencer.ready() == []
-    sequencer.add(new)
+    offer(sequencer, new)
     assert sequencer.ready(1) == [released, new]
     monkeypatch.setattr(event_feed, "PAGE_ROWS", 1)
     page = event_feed.read_feed(ledger, requests.ReadFeed(placed.number, placed.chain))

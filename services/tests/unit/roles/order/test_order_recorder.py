@@ -16,6 +16,7 @@ from emporium.roles.order.sequencer import IN_FLIGHT_LIMIT
 from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext
 from tests.support.in_memory.catalog_data import sales_of
+from tests.support.in_memory.sequencing import offer
 
 SALES = sales_of(IN_FLIGHT_LIMIT + 3)
 
@@ -42,7 +43,7 @@ class Service:
     def bring(self, *sales: Sale) -> None:
         """Sales come in."""
         for sale in sales:
-            self.recorder.sequencer.add(sale)
+            offer(self.recorder.sequencer, sale)
             self.recorder.flush(self.context)
 
     def proposals(self) -> list[tuple[object, str]]:

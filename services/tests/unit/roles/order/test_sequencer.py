@@ -10,6 +10,7 @@ from emporium.core.contracts.messages.catalog_requests import Sale
 from emporium.core.ledger.sales import row_of
 from emporium.roles.order.sequencer import BUFFER_LIMIT, IN_FLIGHT_LIMIT, SaleSequencer
 from tests.support.in_memory.catalog_data import sales_of
+from tests.support.in_memory.sequencing import offer
 
 SALES = sales_of(BUFFER_LIMIT + 300)
 
@@ -32,8 +33,8 @@ def test_six_sales_are_ready_to_be_proposed_in_ledger_order_whatever_their_arriv
         sequencer = SaleSequencer()
         out: list[Sale] = []
         for sale in order:
-            assert sequencer.add(sale)
-            assert not sequencer.add(sale)
+            assert offer(sequencer, sale)
+            assert not offer(sequencer, sale)
             out += sequencer.ready()
             check_window(sequencer)
         assert out == SALES[:6]
@@ -54,10 +55,10 @@ def test_the_sequencer_verifies_sales_up_to_the_first_wrong_hash_or_until_its_bu
 def test_sales_beyond_a_gap_are_held_back_until_the_gap_closes() -> None:
     sequencer = SaleSequencer()
     for number in (1, 3):
-        sequencer.add(SALES[number - 1])
+        offer(sequencer, SALES[number - 1])
     assert sequencer.ready() == SALES[:1]
     assert sequencer.reach == 1
-    sequencer.add(SALES[1])
+    offer(sequencer, SALES[1])
     assert sequencer.ready() == SALES[1:3]
     assert sequencer.reach == 3
 
@@ -65,9 +66,9 @@ def test_sales_beyond_a_gap_are_held_back_until_the_gap_closes() -> None:
 def test_a_buffered_sale_is_found_only_if_no_earlier_sale_is_missing() -> None:
     """A recorded sale leaves the buffer, because the state machine has it."""
     sequencer = SaleSequencer()
-    sequencer.add(SALES[1])
+    offer(sequencer, SALES[1])
     assert (sequencer.sale(2), sequencer.find("request-2")) == (None, None)
-    sequencer.add(SALES[0])
+    offer(sequencer, SALES[0])
     assert (sequencer.sale(2), sequencer.find("request-2")) == (SALES[1], SALES[1])
     assert (sequencer.sale(0), sequencer.sale(3), sequencer.find("x")) == (None, None, None)
     sequencer.record(2, SALES[1].chain)
@@ -76,8 +77,8 @@ def test_a_buffered_sale_is_found_only_if_no_earlier_sale_is_missing() -> None:
 
 def test_a_sequencer_that_starts_after_sale_4_rejects_sale_4_and_accepts_sale_5() -> None:
     sequencer = SaleSequencer(4, SALES[3].chain)
-    assert not sequencer.add(SALES[3])
-    assert sequencer.add(SALES[4])
+    assert not offer(sequencer, SALES[3])
+    assert offer(sequencer, SALES[4])
     assert sequencer.ready() == SALES[4:5]
 
 
@@ -86,18 +87,18 @@ def test_a_sale_from_another_ledger_is_never_ready_to_be_proposed() -> None:
     checked."""
     foreign = replace(SALES[1], request_id="foreign")
     sequencer = SaleSequencer()
-    assert not sequencer.add(replace(SALES[0], chain=""))
-    assert sequencer.add(foreign)
-    assert sequencer.add(SALES[0])
+    assert not offer(sequencer, replace(SALES[0], chain=""))
+    assert offer(sequencer, foreign)
+    assert offer(sequencer, SALES[0])
     assert sequencer.ready() == SALES[:1]
-    assert sequencer.add(SALES[1])
+    assert offer(sequencer, SALES[1])
     assert sequencer.ready() == SALES[1:2]
 
 
 def test_rewinding_the_sequencer_makes_it_return_the_uncommitted_sales_again_in_order() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[:5]:
-        sequencer.add(sale)
+        offer(sequencer, sale)
     assert sequencer.ready() == SALES[:5]
     sequencer.record(2, SALES[1].chain)
     assert sequencer.ready() == []
@@ -108,8 +109,8 @@ def test_rewinding_the_sequencer_makes_it_return_the_uncommitted_sales_again_in_
 
 def test_a_buffered_sale_becomes_ready_when_the_missing_sales_before_it_are_committed() -> None:
     sequencer = SaleSequencer()
-    sequencer.add(SALES[0])
-    sequencer.add(SALES[4])
+    offer(sequencer, SALES[0])
+    offer(sequencer, SALES[4])
     sequencer.record(4, SALES[3].chain)
     assert sequencer.ready() == SALES[4:5]
     check_window(sequencer)
@@ -118,7 +119,7 @@ def test_a_buffered_sale_becomes_ready_when_the_missing_sales_before_it_are_comm
 def test_at_the_limit_of_sales_in_flight_more_become_ready_only_as_earlier_sales_commit() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[: IN_FLIGHT_LIMIT + 10]:
-        sequencer.add(sale)
+        offer(sequencer, sale)
     assert len(sequencer.ready()) == IN_FLIGHT_LIMIT
     sequencer.record(4, SALES[3].chain)
     assert sequencer.ready() == SALES[IN_FLIGHT_LIMIT : IN_FLIGHT_LIMIT + 4]
@@ -127,18 +128,18 @@ def test_at_the_limit_of_sales_in_flight_more_become_ready_only_as_earlier_sales
 def test_a_full_buffer_evicts_its_highest_sale_to_admit_a_missing_sale() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[1 : BUFFER_LIMIT + 1]:
-        assert sequencer.add(sale)
-    assert not sequencer.add(SALES[BUFFER_LIMIT + 1])
+        assert offer(sequencer, sale)
+    assert not offer(sequencer, SALES[BUFFER_LIMIT + 1])
     rooms = [sequencer.has_room]
-    assert sequencer.add(SALES[0])
+    assert offer(sequencer, SALES[0])
     check_window(sequencer)
     assert sequencer.reach == BUFFER_LIMIT
     rooms.append(sequencer.has_room)
     assert rooms == [True, False]
-    assert not sequencer.add(SALES[BUFFER_LIMIT + 5])
+    assert not offer(sequencer, SALES[BUFFER_LIMIT + 5])
     sequencer.ready()
     sequencer.record(200, SALES[199].chain)
-    assert sequencer.add(SALES[BUFFER_LIMIT])
+    assert offer(sequencer, SALES[BUFFER_LIMIT])
 
 
 @pytest.mark.parametrize("seed", range(30))
@@ -154,11 +155,11 @@ def test_every_sale_is_recorded_once_and_in_order_despite_random_arrivals_and_fa
         what = chance.random()
         if what < 0.5:
             ahead = min(len(sales), sequencer.reach + chance.randrange(1, 40))
-            sequencer.add(sales[chance.randrange(ahead)])
+            offer(sequencer, sales[chance.randrange(ahead)])
         elif what < 0.6:
             after = sequencer.reach
             for sale in sales[after : after + chance.randrange(1, 10)]:
-                sequencer.add(sale)
+                offer(sequencer, sale)
         elif what < 0.9 and pending:
             sale = pending.pop(0)
             assert sale.number == len(recorded) + 1

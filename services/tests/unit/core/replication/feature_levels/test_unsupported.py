@@ -33,6 +33,7 @@ from tests.support.in_memory.catalog_data import (
     take,
     take_stock,
 )
+from tests.support.in_memory.sequencing import offer
 
 FIRST, SECOND = sales_of(2)
 RENTED = replace(SECOND, side="rent", chain=next_chain(FIRST.chain, replace(SECOND, side="rent")))
@@ -211,6 +212,6 @@ def test_an_order_replica_rejects_a_catalog_sale_that_is_neither_buy_nor_sell_an
     """The sale has a valid hash, so it comes from a newer catalog."""
     sequencer = SaleSequencer(1, FIRST.chain)
     with pytest.raises(Unsupported, match="rent"):
-        sequencer.add(RENTED)
+        offer(sequencer, RENTED)
     assert sequencer.find(RENTED.request_id) is None
     assert not sequencer.ready()
