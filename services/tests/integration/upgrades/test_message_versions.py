@@ -10,7 +10,6 @@ import pytest
 from emporium.client.http_client import Recorded
 from emporium.core.ops.telemetry.scrape import read_status
 from emporium.core.replication import wire
-from emporium.core.replication.feature_levels import levels
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import Store
 from emporium.local.launcher import SERVE
@@ -82,7 +81,7 @@ def test_a_program_without_a_common_version_is_kept_out(cluster):
     """It is a replica that nobody hears; the others sell, and it comes back as the old program."""
     replaced(cluster, "catalog-2", ALIEN)
     log = cluster.folder.log("catalog-2")
-    ranges = (f"{levels.FORMATS[levels.NEWEST].messages} to {NOW}", f"{NOW + 1} to {NOW + 2}")
+    ranges = (f"{wire.OLDEST_MESSAGE_VERSION} to {NOW}", f"{NOW + 1} to {NOW + 2}")
     eventually(
         lambda: any(all(each in line for each in ranges) for line in log.read_text().splitlines()),
         "the log names the versions of both sides",
