@@ -70,7 +70,7 @@ stopped group may get another mode for a restore, and a lone replica without a v
 
 {{/* The oldest release whose images run with this chart, and beside this release's images. */}}
 {{- define "emporium.oldestRelease" -}}
-0.7.0
+0.8.0
 {{- end }}
 
 {{/* The release of `image`, if it is known. A tag such as 0.6.0 or 0.6.0-HASH names the release. For

@@ -87,7 +87,7 @@ def metrics_of(version):
 @pytest.mark.parametrize(
     "metrics",
     [
-        {"catalog-0": [metrics_of("0.7.0")], "order-2": [metrics_of("0.6.0")]},
+        {"catalog-0": [metrics_of("0.8.0")], "order-2": [metrics_of("0.7.0")]},
         {"frontend-1": iter([TimeoutError(), metrics_of("0.1.0")])},
         {"cache-0": [b"# TYPE emporium_requests_total counter"]},
     ],
@@ -101,7 +101,7 @@ def test_an_outdated_release_must_be_stopped_first(metrics):
 def test_neither_a_supported_release_nor_an_outage_blocks_a_sync():
     """The sync may be the repair."""
     metrics = {
-        "catalog-0": [metrics_of("0.7.0")],
+        "catalog-0": [metrics_of("0.8.0")],
         "catalog-1": [metrics_of("0.10.0")],
         "catalog-2": TimeoutError(),
         "order-0": http.client.IncompleteRead(b""),

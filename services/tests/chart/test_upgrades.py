@@ -118,14 +118,14 @@ def test_values_that_need_a_removed_alert_name_are_rejected(given):
         render(f"--set={rule}.enabled=true,{rule}.{given}")
 
 
-@pytest.mark.parametrize("given", ["tag=0.6.0", "tags.client=0.1.0", "tags.order=v0.5.0-0123abcd"])
+@pytest.mark.parametrize("given", ["tag=0.7.0", "tags.client=0.1.0", "tags.order=v0.5.0-0123abcd"])
 def test_an_outdated_image_is_rejected(given):
     """Reused values may pin it."""
     with pytest.raises(ValueError, match=rf"image\.{given.partition('=')[0]} "):
         render(f"--set=image.{given}")
 
 
-@pytest.mark.parametrize("tag", ["0.7.0", "0.10.0", "10.6.0", "0.0.1", "build-0.6.0"])
+@pytest.mark.parametrize("tag", ["0.8.0", "0.10.0", "10.6.0", "0.0.1", "build-0.6.0"])
 def test_other_tags_are_accepted(tag):
     """Users may number their own builds."""
     assert chart.containers(render(f"--set=image.tag={tag}"))["order"]["image"].endswith(tag)
