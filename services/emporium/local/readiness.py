@@ -154,7 +154,7 @@ def missing_orders(launcher: Launcher) -> str:
     may be out of date, so they count only if there is no leader."""
     statuses = [status_of(each) or {} for each in launcher.plan.of("catalog")]
     leaders = [each for each in statuses if each.get("leading")]
-    return max(str(each.get("missing_orders", "")) for each in leaders or statuses)
+    return max((str(each.get("missing_orders", "")) for each in leaders or statuses), default="")
 
 
 def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:

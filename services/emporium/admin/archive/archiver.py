@@ -32,7 +32,6 @@ from emporium.admin.archive.target_check import check_target
 from emporium.admin.backup.object_store import Objects, StorageError
 from emporium.core.contracts.messages.archive import (
     LATE_S,
-    MAX_PROBLEM,
     ReadRows,
     RowPage,
     archiver_id,
@@ -266,7 +265,7 @@ class Archiver:
         report = ReadRows(
             self._tip.last if self._tip else 0,
             report=True,
-            problem=self.problem[:MAX_PROBLEM],
+            problem=self.problem,
             archiver=self._id,
             uploading=not self._problems[_UPLOAD],
             verified=self.verified,

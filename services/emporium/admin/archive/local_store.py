@@ -16,13 +16,12 @@ from emporium.admin.archive.starting import stopped_store, survey_in_time
 from emporium.admin.archive.survey import Watch
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.store_backup import portable_settings, replay_catalog
+from emporium.admin.inspect.replay import reading
 from emporium.admin.local_store.description import store_in
 from emporium.core.ops.config.settings import SETTINGS, Address
-from emporium.core.ops.errors import JournalError
 from emporium.core.ops.files import JOURNAL
 from emporium.core.storage.journal import RESTORED_ROWS
 from emporium.local import processes
-from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import KILL_WAIT_S, Launcher
 from emporium.local.place import place_of
@@ -95,9 +94,6 @@ def missing_changes(target: str, folder: StoreFolder) -> str:
     else:  # the restored rows become the journal at the first start, even if no group forms then
         table = catalogs[0] / RESTORED_ROWS
         holds = holds_in(table if table.exists() else catalogs[0] / JOURNAL)
-    try:
-        with open_target(target) as objects:
-            lines = omissions(objects, archive, replace(store, holds=holds)).values()
-    except JournalError as error:
-        raise LocalError(str(error)) from None
+    with open_target(target) as objects, reading(catalogs[0].name):
+        lines = omissions(objects, archive, replace(store, holds=holds)).values()
     return "\n  ".join([f"{folder.root} lacks changes of {archive.url}:", *lines]) if lines else ""

@@ -79,12 +79,9 @@ def survey_in_time(target: str) -> Archive:
 def stopped_store(directories: Sequence[Path], place: str) -> Store:
     """The store of these catalog replicas, on the assumption that it has every row."""
     best = max((outline(each, connect_read_only) for each in directories), key=lambda o: o.rows)
-    proofs = () if best.group else first_proofs(None)
+    path, proofs = best.directory, () if best.group else first_proofs(None)
     with contextlib.suppress(JournalError, OSError):  # the replica migrates or reports such a file
-        if best.group:
-            proofs = read_proofs(best.directory)
-        else:
-            proofs = first_proofs(placed_backup(best.directory, "catalog"))
+        proofs = read_proofs(path) if best.group else first_proofs(placed_backup(path, "catalog"))
     return Store(lambda _row, _chain: True, best.group, place, proofs)
 
 

@@ -101,12 +101,14 @@ def test_the_frontends_must_find_the_new_leader(groups, monkeypatch):
 def test_up_reports_ready_only_after_the_failback(groups, monkeypatch):
     """The store could already sell before."""
     groups.leaders = (0, None, 2)
+    monkeypatch.setattr(up, "wait_until_answers", Mock(return_value={}))
     monkeypatch.setattr(up, "missing_orders", Mock(return_value=""))
+    monkeypatch.setattr(up, "create_missing_table", Mock())
 
     def stop_when_ready(text, *_):
         if "is ready" in text:
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        up._announce(store("leader"), Mock(line=stop_when_ready), 0, {})
+        up._start(store("leader"), Mock(line=stop_when_ready), Mock(), lambda: None)
     assert groups.leaders[groups.pauses] == 2

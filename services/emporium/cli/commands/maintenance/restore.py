@@ -139,9 +139,7 @@ def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: C
             console.line(f"Not restoring: {folder.root} already has a store.")
             return False
         _, verdict = await_turn(partial(survey, objects), None, Watch(), console.line)
-        if verdict.action is not Action.SELL or chooses_in_archive(arguments):
-            return True
-    if not unmark(folder):
+    if verdict.action is not Action.SELL or chooses_in_archive(arguments) or not unmark(folder):
         return True
     console.line(f"Not restoring: {objects.url} has nothing to restore.")
     return False

@@ -4,7 +4,7 @@ import argparse
 import contextlib
 import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
@@ -151,10 +151,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
                 console.line(line)
             output.enter_context(lossy_output(console))
             check.place_proofs()
-            started, absent = _start(launcher, console, requested)
             archiver = archiving(launcher, requested.design, console.line, check.watch)
-            _await_claim(launcher, stack.enter_context(archiver))
-            _announce(launcher, console, started, absent)
+            _start(launcher, console, requested, partial(stack.enter_context, archiver))
             _supervise(launcher, console, server.control)
     return 0
 
@@ -210,33 +208,27 @@ def _supervise(launcher: Launcher, console: Console, control: Control) -> None:
 
 
 def _start(
-    launcher: Launcher, console: Console, requested: RequestedStore
-) -> tuple[float, dict[str, str]]:
-    """Start the processes. Returns the time at which that began, and the absent replicas."""
+    launcher: Launcher,
+    console: Console,
+    requested: RequestedStore,
+    start_archiver: Callable[[], Archiver | None],
+) -> None:
     started = time.monotonic()
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
     launcher.start_all(fork=True)
-    reopening, waiting = requested.existing is not None, partial(_waiting, console)
+
+    def waiting(reason: str) -> None:
+        console.line(f"  waiting: {reason}", "dim")
+
+    reopening = requested.existing is not None
     absent = wait_until_answers(launcher, READY_S, waiting, reopening=reopening)
     create_missing_table(requested)
-    return started, absent
-
-
-def _waiting(console: Console, reason: str) -> None:
-    console.line(f"  waiting: {reason}", "dim")
-
-
-def _await_claim(launcher: Launcher, archiver: Archiver | None) -> None:
-    """Wait until the archiver has either claimed the archive or reported why it cannot."""
-    until = time.monotonic() + READY_S
-    while archiver and missing_orders(launcher) == OWNER and not archiver.problem:
-        if time.monotonic() > until:
-            return
+    archiver, until = start_archiver(), time.monotonic() + READY_S
+    while archiver and missing_orders(launcher) == OWNER and time.monotonic() < until:
+        if archiver.problem:  # it cannot claim the archive
+            break
         time.sleep(POLL_S)
-
-
-def _announce(launcher: Launcher, console: Console, started: float, absent: dict[str, str]) -> None:
     if missing_orders(launcher):
         console.line("The store has started, but serves only reads.", "red")
         reports = table.read_reports(launcher)
@@ -245,7 +237,7 @@ def _announce(launcher: Launcher, console: Console, started: float, absent: dict
             console.line(f"  - {each.severity}: {each.text}")
             console.line(f"    {each.remedy}", "bold")
         return
-    unsettled = wait_for_preferred_leaders(launcher, absent, partial(_waiting, console))
+    unsettled = wait_for_preferred_leaders(launcher, absent, waiting)
     console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
     if unsettled:
         console.line(f"{unsettled}; see {launcher.folder.command('status')}.", "yellow")
