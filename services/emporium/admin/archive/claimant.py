@@ -97,8 +97,7 @@ class Claimant:
     def _next_claim(self, archive: Archive, store: Store, page: RowPage) -> Claim:
         """The store continues its group's newest branch, unless it lacks rows of that branch."""
         latest, lacking = archive.claim, given_up_by(archive, store)
-        names = (name for name in archive.histories if is_of_group(name, page.group))
-        own = [History(self._objects, name) for name in names]
+        own = (History(self._objects, n) for n in archive.histories if is_of_group(n, page.group))
         newest = max(own, key=lambda each: each.branch, default=None)
         branch = newest.branch + (newest.name in lacking) if newest else 1
         rows = self._source(ReadRows(page.length - 1, page.length)).rows if page.length else ()

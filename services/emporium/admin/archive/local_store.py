@@ -62,7 +62,6 @@ def archiving(
         current_token,
         {"like": like, "settings": portable_settings(launcher.folder)},
     )
-    retention = Retention(int(days), int(hours))
 
     def frontends() -> list[processes.ProcessKey]:
         return [key for name, key in launcher.keys().items() if name.startswith("frontend")]
@@ -70,7 +69,7 @@ def archiving(
     with program.archiving(
         source,
         target,
-        retention,
+        Retention(int(days), int(hours)),
         report,
         ended,
         place=place_of(folder).id,

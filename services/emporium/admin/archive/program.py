@@ -188,6 +188,7 @@ def run(given: argparse.Namespace, report: Report) -> int:
         derive=bool(given.token_file),
     )
     retention = Retention(given.retention_days, given.base_interval_hours)
+    place = os.environ.get(PLACE, "")
 
     def ready() -> None:
         with contextlib.suppress(OSError):  # it is retried, so keep archiving
@@ -197,15 +198,7 @@ def run(given: argparse.Namespace, report: Report) -> int:
     with (
         contextlib.suppress(KeyboardInterrupt),
         stop_signals_interrupt(),
-        archiving(
-            source,
-            given.target,
-            retention,
-            report,
-            report,
-            place=os.environ.get(PLACE, ""),
-            ready=ready,
-        ),
+        archiving(source, given.target, retention, report, report, place=place, ready=ready),
     ):
         while True:
             time.sleep(PERIOD_S)

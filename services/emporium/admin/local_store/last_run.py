@@ -57,7 +57,7 @@ def next_run(
     if original and is_copy and now.get(_ARCHIVE) == before.get(_ARCHIVE, ""):
         raise CommandLineError(
             f"{folder.root} is a copy of {original.path}, which archives to {now[_ARCHIVE]}",
-            "pass --archive '' or a target of its own; if this directory replaces the original,"
+            "pass --archive '' for a drill; if this directory replaces the original,"
             " rename the original first",
         )
     if existing is None:

@@ -1,6 +1,7 @@
 """Compares a store with its archive before `up` starts it, and restores a lost store."""
 
 import argparse
+import contextlib
 import os
 import shlex
 from functools import partial
@@ -8,6 +9,8 @@ from pathlib import Path
 
 from emporium.admin.archive import claims
 from emporium.admin.archive.choice import NoChoice
+from emporium.admin.archive.layout import is_of_group
+from emporium.admin.archive.local_store import missing_changes
 from emporium.admin.archive.ownership import Action, Archive, Store
 from emporium.admin.archive.starting import (
     NOT_COMPARED,
@@ -79,17 +82,22 @@ class ArchiveCheck:
                 "add --archive TARGET if it replaces that store, or --archive '' for a drill",
             )
         self._catalogs = [folder.replica(each.name) for each in requested.plan.of("catalog")]
+        if not (target and requested.existing):
+            return
+        store, before = stopped_store(self._catalogs, place_of(folder).id), archive_of(folder)
+        if before not in ("", target) and (missing := self._left_behind(before, store)):
+            raise LocalError(missing, "keep that --archive until they are restored or given up")
         try:
-            if target and requested.existing:
-                self._compare(stopped_store(self._catalogs, place_of(folder).id))
+            self._compare(store)
         except LocalError as error:
             if isinstance(error, OwnerRunning):
                 raise
-            if isinstance(error, NoArchiveError) and target != archive_of(folder):
+            if isinstance(error, NoArchiveError) and target != before:
                 self._create(error, may_ask=True)
                 self.await_former_owner(requested)
             else:
-                self._console.line(f"Warning: {NOT_COMPARED}: {error}", "yellow")
+                risk = "If another store has replaced this one, it sells the same seats."
+                self._console.line(f"Warning: {NOT_COMPARED}: {error}. {risk}", "yellow")
 
     def place_proofs(self) -> None:
         """Keep the catalog from selling before the archive's state allows it."""
@@ -98,6 +106,13 @@ class ArchiveCheck:
                 place_proofs(self._archive, directory, place_of(self._folder).id)
             except (FatalError, OSError) as error:  # the replica then fails for the same reason
                 self._console.line(f"Warning: {NOT_COMPARED}: {error}", "yellow")
+
+    def _left_behind(self, before: str, store: Store) -> str:
+        """The changes that the store lacks of its former archive, if it has a history there."""
+        with contextlib.suppress(LocalError):
+            if any(is_of_group(name, store.group) for name in survey_in_time(before).histories):
+                return missing_changes(before, self._folder)
+        return ""
 
     def _compare(self, store: Store) -> None:
         read = partial(survey_in_time, self._target)

@@ -7,7 +7,8 @@ Or a clone may have written a rehearsal's orders to the archive. Only the operat
 from typing import Final
 
 OTHER_OWNER: Final = (
-    "give this store an archive of its own, or stop that store if this store is to replace it"
+    "leave this store stopped, because both would sell the same seats; to replace that store, stop"
+    " it first. Only a store with other stock needs an archive of its own"
 )
 
 

@@ -364,6 +364,20 @@ def test_no_store_starts_beside_a_running_owner(up, data, tmp_path, run, monkeyp
         assert archiver.sync() and shop.sells
 
 
+@pytest.mark.parametrize("was_owner", [True, False])
+def test_a_replaced_store_does_not_escape_to_a_new_archive(up, target, monkeypatch, was_owner):
+    """A store that has only mistaken its archive may correct that."""
+    outline = SimpleNamespace(
+        group=("a" if was_owner else "c") * 32, rows=0, directory=Path(target)
+    )
+    monkeypatch.setattr(starting, "outline", lambda *_: outline)
+    state = SimpleNamespace(has_sales=lambda *_: False)
+    monkeypatch.setattr("emporium.admin.archive.local_store.replay_catalog", lambda *_: state)
+    with open_target(target) as objects:
+        Shop().sell_and_archive(objects)
+    up("--archive", new_archive(Path(f"{target}-new")), code=int(was_owner))
+
+
 def test_a_stopped_owner_claims_before_it_starts(up, target, monkeypatch):
     """Otherwise a store that starts at the same moment would not wait for it."""
     shop = Shop()
