@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from emporium.admin.archive import claims
 from emporium.core.ops.config.token_files import archive_token
 from emporium_tools.releases import checkout
 from tests.support import chart
@@ -17,6 +18,7 @@ URL = "s3://books/shop"
 STORE = "bookstore-emporium"
 ARCHIVER, CATALOG = f"Deployment {STORE}-archive", f"StatefulSet {STORE}-catalog"
 BOTH = (f"--set=archive.url={URL},restore.from={URL},private=false",)
+PLACE = {claims.PLACE: f"{NAMESPACE}/bookstore"}
 WORLD, POD_IDENTITY = Place("203.0.113.7"), Place("169.254.170.23")
 
 
@@ -160,8 +162,8 @@ def test_an_archive_restores_its_store(given, optional):
     (init,) = pods[CATALOG]["initContainers"]
     orders = addresses(10011, 3).replace("catalog", "order")
     variables = {"RESTORE_IF_EXISTS": "true", "RESTORE_ORDER": orders}
-    assert chart.environment(init, "") == (variables if optional else {})
-    init["env"] = []
+    assert chart.environment(init, "") == (variables if optional else {}) | PLACE
+    init["env"] = [each for each in init["env"] if each["name"] in PLACE]
     assert pods == chart.pods(plain)
     more = {("order", 10011)} if optional else set()
     assert connections(documents, "catalog") == connections(plain, "catalog") | more
@@ -201,6 +203,7 @@ def test_the_bucket_settings_reach_the_archiver_and_the_restore():
             "AWS_DEFAULT_REGION": "north",
             "AWS_ENDPOINT_URL_S3": "https://s3.example",
             "AWS_CA_BUNDLE": "/ca/ca.crt",
+            **PLACE,
         }
         assert container["envFrom"] == [{"secretRef": {"name": "keys"}}]
         assert values["extraVolumeMounts"][0] in container["volumeMounts"]

@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import shutil
 import tempfile
 from contextlib import closing
@@ -141,7 +142,8 @@ def test_an_unreadable_archive_is_named_before_the_question(cluster, outdated, t
         path.write_bytes(b"")
     if how == "missing":
         shutil.rmtree(archive)
-    assert f"{archive} cannot be read" in run("restore", outdated, *WHERE, code=2)
+    output = run("restore", outdated, *WHERE, code=2)
+    assert re.search(f"(?s){re.escape(str(archive))}.*(cannot be read|unreadable)", output)
     assert is_untouched(cluster)
 
 

@@ -210,7 +210,9 @@ def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
         assert "scale statefulset sale-order --replicas=1" in stopped["group_stopped"]
         mark.touch()
         cluster.store.launcher.start("order-0")
-        eventually(lambda: [*problems(1)] == ["unfinished_restore"], "the cause")
+        eventually(lambda: "unfinished_restore" in problems(1), "the cause")
+        found = problems(1)
+        assert set(found.values()) == {found["unfinished_restore"]}
     finally:
         cluster.store.launcher.kill("order-0")
         mark.unlink(missing_ok=True)

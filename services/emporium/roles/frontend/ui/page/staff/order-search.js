@@ -31,7 +31,11 @@ async function readPage(queries, before, at, goesOn) {
       for (const order of orders) found.set(order.number, order);
       limit -= orders.length;
       cursor = next;
-    } while (cursor && limit && (await goesOn(newestFirst(found).slice(0, PAGE_ORDERS), (cursor % CURSOR_NUMBERS) - 1)));
+    } while (
+      cursor &&
+      limit &&
+      (await goesOn(newestFirst(found).slice(0, PAGE_ORDERS), (cursor % CURSOR_NUMBERS) - 1))
+    );
     hasMore ||= Boolean(cursor);
   }
   const orders = newestFirst(found).slice(0, PAGE_ORDERS);
