@@ -138,10 +138,10 @@ def _lacks(store: Store, archive: Archive, row: Row) -> bool:
         if each.chain == row.chain or (is_omitted and row.history.startswith(each.witness)):
             return False
     # Releases without claims let a restored group sell only if an operator had chosen its state.
-    old = None if archive.claim or is_of_group(row.history, store.group) else archive.tips
-    for own in (tip.origin for name, tip in archive.tips.items() if is_of_group(name, store.group)):
-        tip = old and own.inherited and old.get(row.history)
-        if tip and (tip.stamp < own.time or tip.last < own.reset_row):
+    old = archive.tips.get(row.history)
+    if old and not archive.claim and not is_of_group(row.history, store.group):
+        origins = (tip.origin for n, tip in archive.tips.items() if is_of_group(n, store.group))
+        if any(o.inherited and (old.stamp < o.time or old.last < o.reset_row) for o in origins):
             return False
     return not store.holds(row.number, row.chain)
 

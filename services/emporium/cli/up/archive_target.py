@@ -20,7 +20,7 @@ from emporium.admin.archive.starting import (
     stopped_store,
     survey_in_time,
 )
-from emporium.admin.archive.survey import MOUNTED, NoArchiveError, Watch, survey
+from emporium.admin.archive.survey import MOUNTED, NoArchiveError, Watch, expect_mounted, survey
 from emporium.admin.backup.object_store import open_target
 from emporium.admin.backup.scratch import remove_abandoned
 from emporium.admin.backup.store_backup import HAD_ARCHIVE, check_stopped
@@ -57,12 +57,11 @@ class ArchiveCheck:
             return
         check_stopped(folder)
         with open_target(target, patient=True) as objects:
-            read = partial(survey, objects)
             try:
-                read()
+                expect_mounted(objects)
             except NoArchiveError as error:
                 self._create(error, may_ask=not folder.was_used())
-            _, verdict = await_turn(read, None, self.watch, self._console.line)
+            _, verdict = await_turn(partial(survey, objects), None, self.watch, self._console.line)
         if verdict.action is Action.SELL and (not folder.restoring_file.exists() or unmark(folder)):
             return
         mark_if_empty(folder)
