@@ -48,7 +48,7 @@ class Odd:
     def _record(self, kind: type[wire.Record], depth: int) -> list[object]:
         hints = typing.get_type_hints(kind)
         fields = [hints[each] for each in kind.__struct_fields__]
-        return [kind.__name__, *[self._value(each, depth) for each in fields]]
+        return [kind.__struct_config__.tag, *[self._value(each, depth) for each in fields]]
 
     def _value(self, wanted: Any, depth: int) -> object:
         origin, arguments = typing.get_origin(wanted), typing.get_args(wanted)

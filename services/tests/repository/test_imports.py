@@ -7,8 +7,6 @@ import sys
 
 import pytest
 
-from emporium.core.contracts.messages.events import Part
-from emporium.core.replication.wire import Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
@@ -88,12 +86,8 @@ def test_the_core_needs_only_msgspec():
 
 
 def test_no_module_imports_a_private_name():
-    """Record classes are exempt: their names are stored, so they keep their underscores."""
-
     def is_private(module, name):
-        value = getattr(__import__(module, fromlist=[name]), name)
-        is_record = inspect.isclass(value) and issubclass(value, Part | Record)
-        return not (inspect.ismodule(value) or is_record)
+        return not inspect.ismodule(getattr(__import__(module, fromlist=[name]), name))
 
     refuse(
         (

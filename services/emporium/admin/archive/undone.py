@@ -15,8 +15,8 @@ from emporium.core.contracts.messages.events import (
     CANCELLED,
     CONFIRMED,
     EXPIRED,
+    ExpiredBatch,
     OrderChange,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.rules.extended import order_attributes
 from emporium.core.ledger.records import change_of, order_count, places_order
@@ -66,7 +66,7 @@ def _fates(omitted: Iterable[LedgerRecord]) -> dict[int, str]:
 def _steps(record: LedgerRecord) -> Iterator[tuple[int, str, int]]:
     """The number, new state and successor of each existing order that a record changes."""
     change = change_of(record)
-    if isinstance(change, _ExpiredBatch):
+    if isinstance(change, ExpiredBatch):
         yield from ((number, EXPIRED, 0) for number in change.orders)
     elif isinstance(change, OrderChange):
         if change.previous:

@@ -14,10 +14,10 @@ from emporium.core.contracts.messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
+    ExpiredBatch,
     LedgerEvent,
     OrderChange,
     OrderStatus,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.rules.attribute_kinds import Attribute, time_text
 from emporium.core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
@@ -77,7 +77,7 @@ class OrderHistory:
                     if replaced := order_attributes(record.change).replaces:
                         self._successors[replaced] = record.change.number
                         self._set.add("replaced_by")
-                elif isinstance(record, LedgerEvent) and isinstance(record.change, _ExpiredBatch):
+                elif isinstance(record, LedgerEvent) and isinstance(record.change, ExpiredBatch):
                     for number in record.change.orders:
                         self._states[number] = _STATES.index(EXPIRED)
 

@@ -19,9 +19,9 @@ from emporium.core.contracts.messages.events import (
     BASELINE,
     CREATED,
     EVENTS_LEVEL,
+    ExpiredBatch,
     ItemBatch,
     OrderChange,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.messages.level_preparation import counting_levels
 from emporium.core.contracts.messages.shop_requests import ItemEdit
@@ -140,7 +140,7 @@ class _Applier:
         catalog.level = max(catalog.level, required_level(record))
         if isinstance(change, OrderChange):
             move_stock(self._inventory, catalog.holds, change, shift)
-        elif isinstance(change, _ExpiredBatch):
+        elif isinstance(change, ExpiredBatch):
             return_stock(self._inventory, catalog.holds, change)
         elif isinstance(change, ItemBatch):
             self._apply_items(change)

@@ -15,7 +15,7 @@ has the hash of the last baseline row. A later cursor has the hash of the row at
 from typing import Final
 
 from emporium.core.contracts.messages.clock import ClockShifted
-from emporium.core.contracts.messages.events import _ExpiredBatch
+from emporium.core.contracts.messages.events import ExpiredBatch
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.messages.shop_requests import (
     CursorInvalid,
@@ -58,7 +58,7 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
             position += 1
             change = change_of(record)
             # All expiries of a batch share one position, so they must be on the same page.
-            if isinstance(change, _ExpiredBatch):
+            if isinstance(change, ExpiredBatch):
                 for placed in OrderBook(ledger).placements_of(change.orders):
                     size += payload_bytes(placed)
                     expiry = ledger.shifts.moved(expiry_of(placed), placed.number, record.number)

@@ -10,10 +10,10 @@ from zlib import crc32
 
 from emporium.core.contracts.messages.clock import ClockShifted
 from emporium.core.contracts.messages.events import (
+    ExpiredBatch,
+    ExtendedOrderChange,
     OrderChange,
     RowChange,
-    _ExpiredBatch,
-    _ExtendedOrderChange,
 )
 
 BASELINE_END: Final = "\tbaseline"
@@ -63,11 +63,11 @@ def of_successor(order: int) -> str:
 
 def indexed(key: str, change: RowChange) -> str:
     """Join an event's unique `key` and its secondary keys with newlines, for `Rows.append`."""
-    if type(change) is _ExpiredBatch:
+    if type(change) is ExpiredBatch:
         firsts = dict.fromkeys([order - order % _NEIGHBORS for order in change.orders])
         totals = [of_corrections(row, item) for row, item, _ in change.customer_units]
         return "\n".join([key, *map(of_expiries, firsts), *totals])
-    if type(change) is _ExtendedOrderChange and change.attributes.replaces and not change.previous:
+    if type(change) is ExtendedOrderChange and change.attributes.replaces and not change.previous:
         key += f"\n{of_successor(change.attributes.replaces)}"
     if not isinstance(change, OrderChange):
         return f"{key}\n{CLOCK_SHIFTS}" if type(change) is ClockShifted else key

@@ -24,11 +24,11 @@ from emporium.core.contracts.messages.events import (
     EXPIRED,
     HELD,
     RELEASED,
+    ExpiredBatch,
     LedgerEvent,
     Line,
     OrderChange,
     RowChange,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.rules.extended import order_attributes, with_extended
 from emporium.core.contracts.rules.transitions import LATER_SLOTS
@@ -147,11 +147,11 @@ class OrderBook:
         """Read an expiry batch. Returns its record without the batch's contents, and the set of its
         order numbers. The result is cached, because consecutive holds often expire in one batch."""
         record = self._ledger.record(row)
-        if not isinstance(record, LedgerEvent) or not isinstance(record.change, _ExpiredBatch):
+        if not isinstance(record, LedgerEvent) or not isinstance(record.change, ExpiredBatch):
             return None, ()
         if len(self._batches) >= _CACHED_BATCHES:
             self._batches.clear()
-        emptied = replace(record, change=_ExpiredBatch((), (), ()))
+        emptied = replace(record, change=ExpiredBatch((), (), ()))
         self._batches[row] = emptied, frozenset(record.change.orders)
         return self._batches[row]
 
@@ -433,5 +433,5 @@ def _corrections_in(
     record: LedgerRecord, wanted: Container[tuple[int, str]]
 ) -> dict[tuple[int, str], int]:
     change = change_of(record)
-    totals = change.customer_units if isinstance(change, _ExpiredBatch) else ()
+    totals = change.customer_units if isinstance(change, ExpiredBatch) else ()
     return {(row, item): units for row, item, units in totals if (row, item) in wanted}

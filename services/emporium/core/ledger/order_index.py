@@ -20,8 +20,8 @@ from emporium.core.contracts.messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
+    ExpiredBatch,
     OrderChange,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.messages.order_selection import OrderFilter, OrderSearch
 from emporium.core.contracts.rules.extended import order_attributes
@@ -71,7 +71,7 @@ class OrderIndex:
                 if not change.previous:
                     self._add(change, record.number)
                 self._states[change.number] |= _BITS[change.state]
-            elif isinstance(change, _ExpiredBatch):
+            elif isinstance(change, ExpiredBatch):
                 for number in change.orders:
                     self._states[number] |= _BITS[EXPIRED]
             self._rows = record.number

@@ -13,10 +13,10 @@ from emporium.core.contracts.messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
+    ExpiredBatch,
     ItemBatch,
     OrderChange,
     OrderStatus,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES
 from emporium.core.contracts.rules.used_items import as_ordered
@@ -57,7 +57,7 @@ class SalesTally:
             change = change_of(record)
             if isinstance(change, OrderChange):
                 self._count_order(change, record.stamp)
-            elif isinstance(change, _ExpiredBatch):
+            elif isinstance(change, ExpiredBatch):
                 self.orders[HELD] -= len(change.orders)
                 self.orders[EXPIRED] += len(change.orders)
             elif isinstance(change, ClockShifted):

@@ -36,11 +36,28 @@ class Unsupported(Exception):
 _kinds: dict[str, type[Record]] = {}
 
 
-class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unknown_fields=True):
+class _Registering(msgspec.StructMeta):
+    """Registers a record class by its tag, which msgspec sets only after `__init_subclass__`."""
+
+    def __init__(self: Any, *_: object, **__: object) -> None:
+        tag = self.__struct_config__.tag
+        if _kinds.setdefault(tag, self) is not self:
+            raise ValueError(f"two records are called {tag}")
+
+
+class Record(
+    msgspec.Struct,
+    metaclass=_Registering,
+    frozen=True,
+    array_like=True,
+    tag=True,
+    forbid_unknown_fields=True,
+):
     """The base class of serializable records.
 
-    The class name is the tag in the encoded text, so defining a second class with the same name
-    raises ValueError. A field of type `object` holds any record, or None.
+    The tag in the encoded text is the class name, unless a renamed class keeps its stored name as
+    `tag`. A second class with the same tag raises ValueError. A field of type `object` holds any
+    record, or None.
     """
 
     min_level: ClassVar[int] = 1
@@ -48,12 +65,6 @@ class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unkn
     min_version: ClassVar[int] = 0
     """The oldest message version that knows this record, which is not sent to older peers. It is
     needed only for a request or group message that `min_level` does not already restrict."""
-
-    def __init_subclass__(cls, **options: Any) -> None:
-        super().__init_subclass__(**options)
-        if cls.__name__ in _kinds:
-            raise ValueError(f"two records are called {cls.__name__}")
-        _kinds[cls.__name__] = cls
 
 
 def to_plain(record: object) -> object:
@@ -70,7 +81,7 @@ def from_plain(plain: object) -> Record:
 
 
 def _any_record(_: type, plain: Any) -> Record | None:
-    """Build the record whose class name is `plain[0]`, or return None for None. msgspec calls this
+    """Build the record whose tag is `plain[0]`, or return None for None. msgspec calls this
     to decode fields of type `object`."""
     if plain is None:
         return None

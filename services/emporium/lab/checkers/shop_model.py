@@ -40,7 +40,7 @@ from emporium.core.contracts.messages.events import (
     ItemState,
 )
 from emporium.core.contracts.messages.order_requests import Purchase
-from emporium.core.contracts.messages.shop_requests import CartLine, Rejection, _ExplainedRejection
+from emporium.core.contracts.messages.shop_requests import CartLine, ExplainedRejection, Rejection
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 from emporium.core.contracts.rules.extended import extended, order_attributes, with_extended
 from emporium.core.contracts.rules.shop_limits import (
@@ -453,7 +453,7 @@ class ShopModel:
                         name, needed[name], customer, side, old, position, at
                     )
                 ):
-                    used = _ExplainedRejection(why, index, value, name)
+                    used = ExplainedRejection(why, index, value, name)
                     yield Rejection(why, index, value) if name == line.item else used
 
     def _irreplaceable(self, cart: shop.PlaceOrder, old: SeenOrder | None) -> Rejection | None:

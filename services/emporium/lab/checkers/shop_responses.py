@@ -13,7 +13,7 @@ from emporium.core.contracts.messages.catalog_requests import (
 )
 from emporium.core.contracts.messages.events import RELEASED, ItemState
 from emporium.core.contracts.messages.order_requests import Purchase
-from emporium.core.contracts.messages.shop_requests import _ExplainedRejection
+from emporium.core.contracts.messages.shop_requests import ExplainedRejection
 from emporium.core.contracts.rules.extended import attributes_of
 from emporium.lab.checkers.shop_history import (
     Call,
@@ -116,9 +116,9 @@ def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, posi
     justified = [each for each in model.rejections(request, position) if each.reason == seen.reason]
     if isinstance(request, Purchase):  # a rejected plain purchase shows only the reason
         return bool(justified) or 0 < position <= model.legacy
-    # An `_ExplainedRejection` also names the item that caused it, such as an ordered ticket's hall.
+    # An `ExplainedRejection` also names the item that caused it, such as an ordered ticket's hall.
     # Its `value` tells why an item is not on sale, or which state an order is in.
-    if isinstance(seen, _ExplainedRejection):
+    if isinstance(seen, ExplainedRejection):
         justified = [each for each in justified if getattr(each, "item", "") == seen.item]
         if seen.reason in (shop.NOT_ON_SALE, shop.ORDER_STATE):
             justified = [each for each in justified if each.value == seen.value]

@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from emporium.core.contracts.messages.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
 from emporium.core.contracts.messages.catalog_requests import LedgerRecord
-from emporium.core.contracts.messages.events import OrderChange, _ExpiredBatch
+from emporium.core.contracts.messages.events import ExpiredBatch, OrderChange
 from emporium.core.contracts.rules.transitions import stock_effect
 from emporium.core.ledger.columns import Columns
 from emporium.core.ledger.records import change_of
@@ -72,7 +72,7 @@ class Totals:
                 for line in change.lines:
                     units = line.quantity
                     self.add(line.item, bought * units, sold * units, held * units)
-            elif isinstance(change, _ExpiredBatch):
+            elif isinstance(change, ExpiredBatch):
                 for item, units in change.units:
                     self.add(item, -units, 0, -units)
             self._recent.append((record.number, record.chain, self.digest))

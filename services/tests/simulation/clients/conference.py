@@ -137,7 +137,7 @@ class Attendee(Shopper):
             self._send(shop.KeyedConfirmation(self._key(), number, state, order_key=key), then)
         elif state == CANCELLED and not self.stopped and self.world.chance(0.5):
             required = self._random.choice((HELD, HELD, CONFIRMED))
-            self._send(shop._ConditionalSettle(self._key(), number, state, if_state=required), then)
+            self._send(shop.ConditionalSettle(self._key(), number, state, if_state=required), then)
         else:
             super()._settle(number, state, then)
 
@@ -145,7 +145,7 @@ class Attendee(Shopper):
         super()._follow_up(request, answer)
         count, links = self.world.count, order_attributes(request)
         match request, answer:
-            case shop._ConditionalSettle(), shop.OrderResult(order=order):
+            case shop.ConditionalSettle(), shop.OrderResult(order=order):
                 count(f"cancel_if_{request.if_state}_got_{order.state}")
             case shop.PlaceOrder(), shop.OrderResult(order=order):
                 self._orders.append(order)
@@ -158,11 +158,11 @@ class Attendee(Shopper):
                     self._plan_replacements(order, self.world.between(0.0, 100.0))
             case _, shop.OrderList(orders=orders):
                 self._orders += orders[-1:]
-            case _, shop._ExplainedRejection(item=item) if item:
+            case _, shop.ExplainedRejection(item=item) if item:
                 count(f"used_item_{answer.reason}")
             case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop.TOO_EARLY):
                 count("too_early_small_limits" if self.store.plan.small_limits else "too_early")
             case _, shop.Rejection(reason=shop.NOT_ON_SALE, value=shop.TOO_LATE):
                 count("too_late")
-            case _, shop._ExplainedRejection(replaced_by=successor) if successor:
+            case _, shop.ExplainedRejection(replaced_by=successor) if successor:
                 count("second_successors_rejected")

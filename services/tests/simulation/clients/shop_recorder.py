@@ -132,7 +132,7 @@ def _order(order):
 def _rejection(answer):
     """Without the details that a retry reads from the current state."""
     used = getattr(answer, "item", "")
-    return shop._ExplainedRejection(answer.reason, answer.line, answer.value, used)
+    return shop.ExplainedRejection(answer.reason, answer.line, answer.value, used)
 
 
 def _purchase(answer):
@@ -152,9 +152,9 @@ RESPONSES = {
     orders.OrderRecorded: _purchase,
     orders.PurchaseRefused: lambda answer: shop.Rejection(answer.reason),
     orders.OrderMissing: lambda _: Page(()),
-    shop._ExplainedPurchaseRefused: lambda answer: shop.Rejection(answer.reason),
+    shop.ExplainedPurchaseRefused: lambda answer: shop.Rejection(answer.reason),
     shop.Rejection: _rejection,
-    shop._ExplainedRejection: _rejection,
+    shop.ExplainedRejection: _rejection,
     shop.OrderResult: lambda answer: _order(answer.order),
     shop.OrderList: lambda answer: Page(tuple(map(_order, answer.orders)), answer.more),
     shop.ItemsWritten: lambda answer: Page(tuple(map(_item, answer.items))),

@@ -42,11 +42,13 @@ class ItemDetails(ItemView, frozen=True):
     limit_per_customer: Int64 = 0
 
 
-class _ExtendedItemDetails(ItemDetails, frozen=True):
+class ExtendedItemDetails(ItemDetails, frozen=True, tag="_ExtendedItemDetails"):
+    """ItemDetails with extended attributes."""
+
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
 
 
-_Item = ItemView | ItemDetails | _ExtendedItemDetails
+_Item = ItemView | ItemDetails | ExtendedItemDetails
 
 
 class Sale(Record, frozen=True):
@@ -79,11 +81,13 @@ class Order(Sale, frozen=True):
     cart: bool
 
 
-class _ExtendedOrder(Order, frozen=True):
+class ExtendedOrder(Order, frozen=True, tag="_ExtendedOrder"):
+    """An Order with extended attributes."""
+
     attributes: OrderAttributes
 
 
-AnyOrder = Order | _ExtendedOrder
+AnyOrder = Order | ExtendedOrder
 
 
 # --- requests and their responses ---

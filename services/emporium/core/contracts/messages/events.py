@@ -59,7 +59,9 @@ class ItemState(Part, frozen=True):
     limit_per_customer: Int64 = 0
 
 
-class _ExtendedItemState(ItemState, frozen=True):
+class ExtendedItemState(ItemState, frozen=True):
+    """An ItemState with extended attributes."""
+
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
 
 
@@ -83,11 +85,14 @@ class OrderChange(Record, frozen=True):
         return transition(self.previous, self.state).ordered
 
 
-class _ExtendedOrderChange(OrderChange, frozen=True):
+class ExtendedOrderChange(OrderChange, frozen=True, tag="_ExtendedOrderChange"):
+    """An OrderChange with extended attributes."""
+
     attributes: OrderAttributes
 
     @property
     def min_level(self) -> int:  # type: ignore[override]
+        """The feature level that the attributes require."""
         return level_of(self.attributes)
 
 
@@ -100,15 +105,18 @@ class ItemBatch(Record, frozen=True):
     items: tuple[ItemState, ...]
 
 
-class _ExtendedItemBatch(ItemBatch, frozen=True):
-    items: tuple[_ExtendedItemState, ...]
+class ExtendedItemBatch(ItemBatch, frozen=True, tag="_ExtendedItemBatch"):
+    """An ItemBatch whose items have extended attributes."""
+
+    items: tuple[ExtendedItemState, ...]
 
     @property
     def min_level(self) -> int:  # type: ignore[override]
+        """The feature level that the attributes require."""
         return max(level_of(each.attributes) for each in self.items)
 
 
-class _ExpiredBatch(Record, frozen=True):
+class ExpiredBatch(Record, frozen=True, tag="_ExpiredBatch"):
     """The holds `orders`, in ascending order, expired together and returned these `units` of each
     item. `customer_units` corrects the `Line.customer_units` of earlier rows that still included
     these holds. Each correction is (row number, item, new total) (PROTOCOL 6.3)."""
@@ -119,8 +127,8 @@ class _ExpiredBatch(Record, frozen=True):
     customer_units: tuple[tuple[Int64, str, Int64], ...]
 
 
-AnyChange = OrderChange | ItemBatch | _ExtendedOrderChange | _ExtendedItemBatch
-RowChange = AnyChange | _ExpiredBatch | ClockShifted
+AnyChange = OrderChange | ItemBatch | ExtendedOrderChange | ExtendedItemBatch
+RowChange = AnyChange | ExpiredBatch | ClockShifted
 
 
 class LedgerEvent(Record, frozen=True):

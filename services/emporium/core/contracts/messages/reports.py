@@ -2,7 +2,7 @@
 
 from typing import ClassVar
 
-from emporium.core.contracts.messages.catalog_requests import ItemDetails, _ExtendedItemDetails
+from emporium.core.contracts.messages.catalog_requests import ExtendedItemDetails, ItemDetails
 from emporium.core.contracts.messages.events import OrderStatus, Part
 from emporium.core.contracts.messages.shop_requests import OrderList
 from emporium.core.replication.wire import Int64, Record
@@ -109,7 +109,7 @@ class ItemFigures(Part, frozen=True):
     """An item's sales figures. `sold` counts its units in confirmed orders. `taken` has the units
     of other items that its held and confirmed orders took through `uses`."""
 
-    view: ItemDetails | _ExtendedItemDetails
+    view: ItemDetails | ExtendedItemDetails
     sold: Int64
     taken: dict[str, int]
     revision: str

@@ -5,18 +5,18 @@ from typing import ClassVar, Final, Literal
 from emporium.core.contracts.messages.catalog_requests import (
     REASONS,
     AnyOrder,
+    ExtendedItemDetails,
     ItemDetails,
     Take,
     TakeRefused,
-    _ExtendedItemDetails,
 )
 from emporium.core.contracts.messages.events import (
     EVENTS_LEVEL,
     AnyChange,
+    ExtendedItemState,
     ItemState,
     OrderStatus,
     Part,
-    _ExtendedItemState,
 )
 from emporium.core.contracts.messages.order_requests import PurchaseRefused
 from emporium.core.contracts.rules.attribute_kinds import level_of
@@ -73,7 +73,7 @@ class Rejection(Record, frozen=True):
     value: Int64 = 0
 
 
-class _ExplainedRejection(Rejection, frozen=True):
+class ExplainedRejection(Rejection, frozen=True, tag="_ExplainedRejection"):
     """A rejection with the details that feature level 5 added. If the cause is an item that the
     ordered item uses, such as a ticket's hall, `item` names it, and `value` is its stock or limit.
     For an invalid item, `field` names the field and `rule` the constraint that it violates."""
@@ -86,12 +86,16 @@ class _ExplainedRejection(Rejection, frozen=True):
     rule: str = ""
 
 
-class _ExplainedTakeRefused(TakeRefused, frozen=True):
-    rejection: _ExplainedRejection
+class ExplainedTakeRefused(TakeRefused, frozen=True, tag="_ExplainedTakeRefused"):
+    """A TakeRefused with the rejection's details."""
+
+    rejection: ExplainedRejection
 
 
-class _ExplainedPurchaseRefused(PurchaseRefused, frozen=True):
-    rejection: _ExplainedRejection
+class ExplainedPurchaseRefused(PurchaseRefused, frozen=True, tag="_ExplainedPurchaseRefused"):
+    """A PurchaseRefused with the rejection's details."""
+
+    rejection: ExplainedRejection
 
 
 # --- writes to the order group ---
@@ -116,11 +120,14 @@ class PlaceOrder(ShopRecord, frozen=True):
     forwarded: bool = False
 
 
-class _ExtendedPlaceOrder(PlaceOrder, frozen=True):
+class ExtendedPlaceOrder(PlaceOrder, frozen=True, tag="_ExtendedPlaceOrder"):
+    """A PlaceOrder with extended attributes."""
+
     attributes: OrderAttributes = NO_ORDER_ATTRIBUTES
 
     @property
     def min_level(self) -> int:  # type: ignore[override]
+        """The feature level that the attributes require."""
         return level_of(self.attributes)
 
 
@@ -136,7 +143,7 @@ class SettleOrder(ShopRecord, frozen=True):
     forwarded: bool = False
 
 
-class _ConditionalSettle(SettleOrder, frozen=True):
+class ConditionalSettle(SettleOrder, frozen=True, tag="_ConditionalSettle"):
     """A SettleOrder that changes the order only if its current state is `if_state`."""
 
     min_level: ClassVar[int] = 5
@@ -236,11 +243,14 @@ class CreateItems(ShopRecord, frozen=True):
     items: tuple[ItemState, ...]
 
 
-class _ExtendedCreateItems(CreateItems, frozen=True):
-    items: tuple[_ExtendedItemState, ...]
+class ExtendedCreateItems(CreateItems, frozen=True, tag="_ExtendedCreateItems"):
+    """A CreateItems whose items have extended attributes."""
+
+    items: tuple[ExtendedItemState, ...]
 
     @property
     def min_level(self) -> int:  # type: ignore[override]
+        """The feature level that the attributes require."""
         return max([level_of(each.attributes) for each in self.items], default=EVENTS_LEVEL)
 
 
@@ -258,7 +268,9 @@ class ItemEdit(Part, frozen=True):
     limit_per_customer: Int64 | None = None
 
 
-class _ExtendedItemEdit(ItemEdit, frozen=True):
+class ExtendedItemEdit(ItemEdit, frozen=True):
+    """An ItemEdit that sets extended attributes."""
+
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
     # The attributes that the edit sets. `attributes` alone cannot distinguish an unchanged
     # attribute from one that is reset to its default.
@@ -272,16 +284,19 @@ class EditItems(ShopRecord, frozen=True):
     items: tuple[ItemEdit, ...]
 
 
-class _ExtendedEditItems(EditItems, frozen=True):
-    items: tuple[_ExtendedItemEdit, ...]
+class ExtendedEditItems(EditItems, frozen=True, tag="_ExtendedEditItems"):
+    """An EditItems that sets extended attributes."""
+
+    items: tuple[ExtendedItemEdit, ...]
 
     @property
     def min_level(self) -> int:  # type: ignore[override]
+        """The feature level that the attributes require."""
         needed = [level_of(each.attributes, each.names) for each in self.items]
         return max(needed, default=EVENTS_LEVEL)
 
 
-_ItemWrite = CreateItems | EditItems | _ExtendedCreateItems | _ExtendedEditItems
+_ItemWrite = CreateItems | EditItems | ExtendedCreateItems | ExtendedEditItems
 
 
 class ForwardItems(ShopRecord, frozen=True):
@@ -293,7 +308,7 @@ class ForwardItems(ShopRecord, frozen=True):
 class ItemsWritten(Record, frozen=True):
     """The items as the request left them. `repeated` is true for a retry."""
 
-    items: tuple[ItemDetails | _ExtendedItemDetails, ...]
+    items: tuple[ItemDetails | ExtendedItemDetails, ...]
     repeated: bool
 
 
@@ -314,7 +329,7 @@ class SubmitOrder(ShopRecord, frozen=True):
     returns the outcome in a TakeDecided message with the same `number`."""
 
     number: Int64
-    request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder | _ConditionalSettle | KeyedConfirmation
+    request: PlaceOrder | SettleOrder | ExtendedPlaceOrder | ConditionalSettle | KeyedConfirmation
     order_group: str
     order_epoch: Int64
     deadline_stamp: Int64

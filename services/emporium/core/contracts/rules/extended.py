@@ -29,18 +29,17 @@ from emporium.core.contracts.rules.attributes import (
 )
 from emporium.core.replication.wire import Int64, Record
 
-# ruff: noqa: SLF001 - these classes cannot be renamed, because stored data has their names
 _EXTENDED: Final[Mapping[type, type]] = {
-    events.ItemState: events._ExtendedItemState,
-    events.ItemBatch: events._ExtendedItemBatch,
-    events.OrderChange: events._ExtendedOrderChange,
-    catalog.ItemDetails: catalog._ExtendedItemDetails,
-    catalog.Order: catalog._ExtendedOrder,
-    shop.ItemEdit: shop._ExtendedItemEdit,
-    shop.CreateItems: shop._ExtendedCreateItems,
-    shop.EditItems: shop._ExtendedEditItems,
-    shop.PlaceOrder: shop._ExtendedPlaceOrder,
-    shop.SettleOrder: shop._ConditionalSettle,
+    events.ItemState: events.ExtendedItemState,
+    events.ItemBatch: events.ExtendedItemBatch,
+    events.OrderChange: events.ExtendedOrderChange,
+    catalog.ItemDetails: catalog.ExtendedItemDetails,
+    catalog.Order: catalog.ExtendedOrder,
+    shop.ItemEdit: shop.ExtendedItemEdit,
+    shop.CreateItems: shop.ExtendedCreateItems,
+    shop.EditItems: shop.ExtendedEditItems,
+    shop.PlaceOrder: shop.ExtendedPlaceOrder,
+    shop.SettleOrder: shop.ConditionalSettle,
 }
 _RELEASED: Final = {extended: released for released, extended in _EXTENDED.items()}
 _OWN_FIELDS: Final = frozenset(
@@ -139,12 +138,12 @@ def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
     edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
     if not names and not attributes.if_revision:
         return edit
-    return shop._ExtendedItemEdit(*astuple(edit), attributes, names)  # type: ignore[call-arg]
+    return shop.ExtendedItemEdit(*astuple(edit), attributes, names)  # type: ignore[call-arg]
 
 
 def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
     """The attributes that an edit sets."""
-    names = edit.names if isinstance(edit, shop._ExtendedItemEdit) else ()
+    names = edit.names if isinstance(edit, shop.ExtendedItemEdit) else ()
     own = {n: v for n, v in item_values(edit).items() if n in _OWN_FIELDS and v is not None}
     return own | {name: getattr(attributes_of(edit), name) for name in names}
 

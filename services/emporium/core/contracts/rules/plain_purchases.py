@@ -11,11 +11,11 @@ from emporium.core.contracts.messages.events import CONFIRMED, Line
 from emporium.core.contracts.messages.order_requests import Purchase, PurchaseRefused
 from emporium.core.contracts.messages.shop_requests import (
     CartLine,
+    ExplainedPurchaseRefused,
+    ExplainedRejection,
+    ExplainedTakeRefused,
     PlaceOrder,
     Rejection,
-    _ExplainedPurchaseRefused,
-    _ExplainedRejection,
-    _ExplainedTakeRefused,
 )
 
 
@@ -27,15 +27,15 @@ def as_cart(purchase: Purchase | TakeStock) -> PlaceOrder:
 
 def as_refusal(rejection: Rejection | None) -> TakeRefused | None:
     """Convert a cart's rejection to the catalog's response to TakeStock. None stays None."""
-    if isinstance(rejection, _ExplainedRejection):
-        return _ExplainedTakeRefused(rejection.reason, rejection)
+    if isinstance(rejection, ExplainedRejection):
+        return ExplainedTakeRefused(rejection.reason, rejection)
     return None if rejection is None else TakeRefused(rejection.reason)
 
 
 def relayed(refusal: TakeRefused) -> PurchaseRefused:
     """Convert the catalog's rejection of TakeStock to the order role's response to Purchase."""
-    if isinstance(refusal, _ExplainedTakeRefused):
-        return _ExplainedPurchaseRefused(refusal.reason, refusal.rejection)
+    if isinstance(refusal, ExplainedTakeRefused):
+        return ExplainedPurchaseRefused(refusal.reason, refusal.rejection)
     return PurchaseRefused(refusal.reason)
 
 

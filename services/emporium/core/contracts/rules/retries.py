@@ -7,9 +7,9 @@ change between attempts (PROTOCOL 6.3).
 
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
 from emporium.core.contracts.messages.shop_requests import (
+    ConditionalSettle,
     OrderResult,
     SettleOrder,
-    _ConditionalSettle,
 )
 
 
@@ -20,7 +20,7 @@ def may_hide_success(request: object, response: object) -> bool:
     confirmed the hold before the cancellation. If a cancellation with `if_state="confirmed"` finds
     the order still held, a delayed earlier attempt may yet cancel it after it is confirmed."""
     match request, response:
-        case _ConditionalSettle(if_state=required), OrderResult(order=order):
+        case ConditionalSettle(if_state=required), OrderResult(order=order):
             return (required, order.state) == (CONFIRMED, HELD)
         case SettleOrder(state=wanted), OrderResult(order=order):
             return (wanted, order.state) == (CONFIRMED, CANCELLED) and order.expires_at > 0

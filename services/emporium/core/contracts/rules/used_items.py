@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from emporium.core.contracts.messages.events import Line, OrderChange, _ExtendedOrderChange
+from emporium.core.contracts.messages.events import ExtendedOrderChange, Line, OrderChange
 from emporium.core.contracts.rules.extended import extended
 
 Use = tuple[str, str, int]
@@ -29,7 +29,7 @@ def positions(items: Sequence[str], uses: Sequence[Use]) -> tuple[tuple[int, int
 
 def uses_of(change: OrderChange) -> list[Use]:
     """Decode an event's attribute `used`, replacing line positions with item ids."""
-    used = change.attributes.used if type(change) is _ExtendedOrderChange else ()
+    used = change.attributes.used if type(change) is ExtendedOrderChange else ()
     return [(change.lines[user].item, change.lines[at].item, units) for user, at, units in used]
 
 
@@ -44,7 +44,7 @@ def used_lines(change: OrderChange) -> list[Line]:
 
 def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
     """Return the lines that the customer ordered, without the units taken through `uses`."""
-    if type(change) is not _ExtendedOrderChange or not change.attributes.used:
+    if type(change) is not ExtendedOrderChange or not change.attributes.used:
         return change.lines
     lines: list[Line | None] = [*change.lines]
     for _, at, units in change.attributes.used:
@@ -56,7 +56,7 @@ def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
 
 def as_ordered(change: OrderChange) -> OrderChange:
     """Return the event with only its `ordered_lines`, and without the attribute `used`."""
-    if type(change) is not _ExtendedOrderChange or not change.attributes.used:
+    if type(change) is not ExtendedOrderChange or not change.attributes.used:
         return change
     lines = ordered_lines(change)
     return extended(replace(change, lines=lines), replace(change.attributes, used=()))

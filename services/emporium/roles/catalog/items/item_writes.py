@@ -21,9 +21,9 @@ from emporium.core.contracts.messages.shop_requests import (
     ITEM_LIMIT,
     CreateItems,
     EditItems,
+    ExplainedRejection,
     ItemsWritten,
     Rejection,
-    _ExplainedRejection,
 )
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.contracts.rules.extended import attributes_of, batch_of, extension
@@ -78,7 +78,7 @@ class ItemWrites:
         found = self._inventory.problem(written)
         if found is None:
             return None
-        return _ExplainedRejection(INVALID_ITEM, found.position, field=found.field, rule=found.rule)
+        return ExplainedRejection(INVALID_ITEM, found.position, field=found.field, rule=found.rule)
 
     def _edit_rejection(self, request: EditItems) -> Rejection | None:
         moving = moving_rooms(self._inventory, request.items)

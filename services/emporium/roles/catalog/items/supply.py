@@ -7,9 +7,9 @@ from msgspec.structs import replace
 from emporium.core.contracts.messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT
 from emporium.core.contracts.messages.shop_requests import (
     INVALID_ITEM,
+    ExplainedRejection,
     ItemEdit,
     Rejection,
-    _ExplainedRejection,
 )
 from emporium.core.contracts.rules.extended import attributes_of, editing
 from emporium.roles.catalog.items.inventory import Inventory
@@ -28,11 +28,11 @@ def supply_rejection(
         rule = (
             f"cannot be set, because {name} has a capacity of {capacity}; set its capacity instead"
         )
-        return _ExplainedRejection(INVALID_ITEM, position, field="stock", rule=rule)
+        return ExplainedRejection(INVALID_ITEM, position, field="stock", rule=rule)
     is_removed = capacity is None and item.attributes.capacity is not None
     if is_removed and (name in inventory.overfull or name in inventory.moved or name in moving):
         rule = f"cannot be removed while {name} is overfull, or orders have moved into or out of it"
-        return _ExplainedRejection(INVALID_ITEM, position, field="capacity", rule=rule)
+        return ExplainedRejection(INVALID_ITEM, position, field="capacity", rule=rule)
     before = item.stock if capacity is None else capacity
     units = before + (edit.restock or 0) if edit.stock is None else edit.stock
     if units < 0:

@@ -25,10 +25,10 @@ from emporium.core.contracts.messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
+    ExpiredBatch,
     Line,
     OrderChange,
     OrderStatus,
-    _ExpiredBatch,
 )
 from emporium.core.contracts.messages.order_requests import OrderMissing
 from emporium.core.contracts.messages.shop_requests import (
@@ -227,7 +227,7 @@ class Ordering:
     ) -> list[ItemUpdated]:
         holds = {placed.number: order_change_of(placed) for placed in due}
         units = shop_limits.summed(line for hold in holds.values() for line in hold.lines)
-        batch = _ExpiredBatch(
+        batch = ExpiredBatch(
             tuple([hold.number for hold in holds.values()]),
             tuple(units.items()),
             tuple(self.book.release_units(holds, self._holds)),

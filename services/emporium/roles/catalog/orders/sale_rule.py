@@ -22,9 +22,9 @@ from emporium.core.contracts.messages.shop_requests import (
     TOO_EARLY,
     TOO_LATE,
     UNKNOWN_ORDER,
+    ExplainedRejection,
     PlaceOrder,
     Rejection,
-    _ExplainedRejection,
 )
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES
@@ -228,16 +228,16 @@ class SaleRule:
         from the current state."""
         reason, line, value = rejection.reason, rejection.line, rejection.value
         if used:
-            return _ExplainedRejection(reason, line, value, used)
+            return ExplainedRejection(reason, line, value, used)
         if reason == shop.NOT_ON_SALE and value:
             item = self._inventory[cart.lines[line].item].attributes
-            return _ExplainedRejection(
+            return ExplainedRejection(
                 reason, line, value, "", item.sale_starts_at, item.sale_ends_at
             )
         if reason == ORDER_STATE:
             replaced = self._book.order(order_attributes(cart).replaces)
             successor = order_attributes(replaced).replaced_by
-            return _ExplainedRejection(reason, line, value, replaced_by=successor)
+            return ExplainedRejection(reason, line, value, replaced_by=successor)
         return rejection
 
 

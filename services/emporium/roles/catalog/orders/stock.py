@@ -1,6 +1,6 @@
 """Applies an order's event to the stock and the open holds."""
 
-from emporium.core.contracts.messages.events import OrderChange, _ExpiredBatch
+from emporium.core.contracts.messages.events import ExpiredBatch, OrderChange
 from emporium.core.contracts.rules.transitions import stock_effect
 from emporium.roles.catalog.items.inventory import Inventory
 from emporium.roles.catalog.orders.holds import Holds
@@ -25,7 +25,7 @@ def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: i
     return sold_back - bought
 
 
-def return_stock(inventory: Inventory, holds: Holds, batch: _ExpiredBatch) -> None:
+def return_stock(inventory: Inventory, holds: Holds, batch: ExpiredBatch) -> None:
     """End the holds that expired together in `batch`, and return their units to the stock."""
     for number in batch.orders:
         holds.remove(number)

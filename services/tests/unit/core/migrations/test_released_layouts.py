@@ -24,7 +24,11 @@ RETIRED = {"ArchiveGauges", "AskDigest", "AskOrderDigest", "ExportItems", "Fault
 
 def layouts_of(release):
     """The layouts of a release's records, by class name."""
-    lines = (FIXTURES / f"{release}-layouts.txt").read_text().splitlines()
+    text = (FIXTURES / f"{release}-layouts.txt").read_text()
+    # Up to 0.8.0, some class names began with an underscore. Only the tag before "(" is encoded.
+    text = re.sub(r"\b_([A-Z]\w+)\b(?!\()", r"\1", text)
+    union = r"(?<=[:\[ ])\w+(\|\w+)+(?![\w|])"
+    lines = re.sub(union, lambda found: "|".join(sorted(found[0].split("|"))), text).splitlines()
     return dict(line.split(" ", 1) for line in lines)
 
 

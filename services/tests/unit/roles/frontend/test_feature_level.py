@@ -3,13 +3,13 @@
 import pytest
 
 from emporium.core.contracts.messages.failures import LevelTooLow, Malformed
-from emporium.core.contracts.messages.shop_requests import _ExtendedCreateItems, _ExtendedItemState
+from emporium.core.contracts.messages.shop_requests import ExtendedCreateItems, ExtendedItemState
 from emporium.core.contracts.rules.extended import LevelProbe
 from emporium.core.ops import errors
 from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.cart_frontend import cart_frontend
 
-WRITE = _ExtendedCreateItems("key", (_ExtendedItemState("a", "A", "", 1, 1),))
+WRITE = ExtendedCreateItems("key", (ExtendedItemState("a", "A", "", 1, 1),))
 
 
 def frontend_whose_probe_gets(response):

@@ -57,7 +57,7 @@ def replacing(number, *lines, named="", **options):
 
 def cancel_if(number, state):
     """A conditional cancellation."""
-    return requests._ConditionalSettle(key(), number, "cancelled", if_state=state)
+    return requests.ConditionalSettle(key(), number, "cancelled", if_state=state)
 
 
 def lines(result):

@@ -18,14 +18,14 @@ from emporium.core.contracts.messages.shop_requests import (
     ORDER_STATE,
     ORDER_STATES,
     UNKNOWN_ORDER,
-    _ExplainedRejection,
+    ExplainedRejection,
 )
 from emporium.core.contracts.rules.attribute_kinds import time_text
 from emporium.core.contracts.rules.item_rules import ITEM_CHANGED
 from emporium.core.ops import errors
 
 _Members = dict[str, str | int]
-_NO_DETAILS: Final = _ExplainedRejection("")
+_NO_DETAILS: Final = ExplainedRejection("")
 _WINDOW: Final = {"sale_starts_at": "start of the sale:", "sale_ends_at": "end of the sale:"}
 
 
@@ -79,7 +79,7 @@ def error_of(
 ) -> errors.RequestError:
     """The error that reports a rejection as the final outcome of the idempotency key `key`. `items`
     are the request's item ids, in order. `prefix` is prepended to the name of an invalid field."""
-    found = rejection if isinstance(rejection, _ExplainedRejection) else _NO_DETAILS
+    found = rejection if isinstance(rejection, ExplainedRejection) else _NO_DETAILS
     members: _Members = {"reason": rejection.reason}
     if 0 <= rejection.line < len(items):
         members |= {"line": rejection.line, "item": found.item or items[rejection.line]}

@@ -22,13 +22,13 @@ from emporium.core.contracts.messages.order_requests import (
     ReadOrder,
 )
 from emporium.core.contracts.messages.shop_requests import (
+    ConditionalSettle,
+    ExplainedPurchaseRefused,
     KeyedConfirmation,
     OrderResult,
     PlaceOrder,
     Rejection,
     SettleOrder,
-    _ConditionalSettle,
-    _ExplainedPurchaseRefused,
 )
 from emporium.core.contracts.rules.extended import order_attributes
 from emporium.core.contracts.rules.limits import LINEARIZABLE
@@ -92,7 +92,7 @@ def _error_of(
             return errors.Conflict().settling(key)
         case Rejection():
             return rejections.error_of(outcome, key, items)
-        case _ExplainedPurchaseRefused(rejection=rejection):
+        case ExplainedPurchaseRefused(rejection=rejection):
             return rejections.error_of(rejection, key, items)
         case PurchaseRefused(reason=reason) if reason not in REASONS:
             return rejections.error_of(Rejection(reason, line=0), key, items)
@@ -261,7 +261,7 @@ async def _settle_route(
         if document := web.json_fields(content, *known):
             required = validation.convert(document, Cancellation).if_state
             if required is not UNSET:
-                change = _ConditionalSettle(
+                change = ConditionalSettle(
                     change.request_id, change.number, state, if_state=required
                 )
     viewer = Viewer.current(limits, in_query or in_header)
@@ -318,7 +318,7 @@ async def _settle(
     if order.state != change.state:
         cause = "a sale to the store" if order.side == SELL else order.state
         detail = f"order {order.number} is {cause} and cannot be {change.state}"
-        if isinstance(change, _ConditionalSettle) and order.side != SELL:
+        if isinstance(change, ConditionalSettle) and order.side != SELL:
             detail = f"order {order.number} is {order.state}, not {change.if_state}"
         raise errors.WrongOrderState(detail).with_members(state=order.state)
     return outcome, timings
