@@ -5,16 +5,14 @@ import json
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from emporium.admin.inspect.standalone import StandaloneFolder
 from emporium.core.ops.paths import exists
 from emporium.core.ops.telemetry import audit_log
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-
-if TYPE_CHECKING:
-    from emporium.admin.backup.pods import Pods
+lazy from emporium.admin.backup.pods import Pods
 
 
 def record(folder: StoreFolder, message: str, **fields: object) -> None:

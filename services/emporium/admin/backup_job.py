@@ -26,6 +26,10 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 from urllib.parse import urlencode
 
+lazy import websocket
+lazy from boto3.exceptions import Boto3Error
+lazy from botocore.exceptions import BotoCoreError, ClientError
+
 from emporium.admin.backup.bucket_index import BucketIndex
 from emporium.admin.backup.in_pod import SUFFIX
 from emporium.admin.backup.object_store import s3_client
@@ -135,10 +139,7 @@ class InClusterPods:
     def _execute(self, pod: str, command: Sequence[str]) -> Iterator[bytes]:
         """Run a command in a pod, and yield its output in chunks. Raises LocalError, also after the
         last chunk if the command has failed."""
-        # Only the client image has this package. The official Kubernetes client would buffer the
-        # whole output in memory.
-        import websocket  # noqa: PLC0415
-
+        # The official Kubernetes client would buffer the whole output in memory.
         asked = [*(("command", word) for word in command), ("stdout", "1"), ("stderr", "1")]
         path = f"/api/v1/namespaces/{self.namespace}/pods/{pod}/exec?{urlencode(asked)}"
         errors, end = b"", b""
@@ -311,9 +312,6 @@ def _upload(
     made: Path, bucket: str, prefix: str, keep: int, say: Callable[[str], object]
 ) -> list[str]:
     """Call `move_to_bucket` with this pod's credentials. Raises LocalError."""
-    from boto3.exceptions import Boto3Error  # noqa: PLC0415 - only the client's image has it
-    from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
-
     try:
         with contextlib.closing(s3_client(timeout_s=60, attempts=5)) as s3:
             return move_to_bucket(s3, made, bucket, prefix, keep, say=say)

@@ -10,14 +10,12 @@ import json
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from emporium.core.ops.config.named_tokens import FILE_NAME, read_text, text_of
 from emporium.core.ops.files import replace_file
 from emporium.local.errors import LocalError
-
-if TYPE_CHECKING:
-    from emporium.admin.backup.pods import Pods
+lazy from emporium.admin.backup.pods import Pods
 
 Edit = Callable[[str], list[str]]
 

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
+lazy import asyncio
 
 from emporium.client._backoff import pauses
 from emporium.client._calls import LOGGER
@@ -121,8 +122,6 @@ class AsyncEventIterator(_Position[Awaitable[EventPage]], AsyncIterator[Event]):
     """Like `EventIterator`. It can also continue after a cancellation."""
 
     async def __anext__(self) -> Event:
-        import asyncio  # noqa: PLC0415 (slow to import, and `Client` does not need it)
-
         while not self._pending:
             try:
                 if not self._add(await self._next_page()):

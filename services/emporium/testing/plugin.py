@@ -3,18 +3,14 @@
 from __future__ import annotations  # pytest 8.4 evaluates the annotations of a fixture
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 import pytest
 
-if TYPE_CHECKING:
-    from emporium.testing import TemporaryStore
+from emporium import testing  # pytest reads every name of a plugin, which would resolve a lazy one
 
 
 @pytest.fixture
-def emporium_store() -> Iterator[TemporaryStore]:
+def emporium_store() -> Iterator[testing.TemporaryStore]:
     """A pytest fixture that gives each test a new `emporium.testing.TemporaryStore`."""
-    from emporium.testing import TemporaryStore  # noqa: PLC0415
-
-    with TemporaryStore() as store:
+    with testing.TemporaryStore() as store:
         yield store

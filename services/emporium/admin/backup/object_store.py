@@ -12,6 +12,10 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final, Protocol
 
+lazy import boto3
+lazy from botocore.config import Config
+lazy from botocore.exceptions import BotoCoreError, ClientError
+
 from emporium.core.ops.config.archive_target import S3, TARGET
 from emporium.core.ops.files import sync_file, sync_folder
 from emporium.core.ops.text_files import read_text
@@ -175,9 +179,6 @@ def s3_client(timeout_s: float, attempts: int) -> Any:
     """Create a boto3 S3 client, which the caller must close. Credentials, region and endpoint come
     from boto3's standard sources, but key files in `S3_KEYS_DIRECTORY` take precedence. Raises
     boto3's errors, OSError and ValueError."""
-    import boto3  # noqa: PLC0415 - importing it would slow every command
-    from botocore.config import Config  # noqa: PLC0415
-
     config = Config(
         connect_timeout=timeout_s,
         read_timeout=timeout_s,
@@ -249,8 +250,6 @@ class _Bucket(Objects):
         """Yield the boto3 client for a request about `key`, and convert the request's errors to
         StorageError. An S3 error code that is listed in `expected` raises the subclass
         _Expected."""
-        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
-
         client = None
         try:
             yield (client := self._connect())

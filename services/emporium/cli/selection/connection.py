@@ -13,6 +13,8 @@ from emporium.cli.shared.options import folder_of
 from emporium.core.ops.config.token_files import token_to_send
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import Launcher
+lazy from emporium.cli.selection.credentials import token_of
+lazy from emporium.cli.selection.tunnel import Tunnel
 
 
 def frontends_of(arguments: argparse.Namespace, role: str = "frontend") -> Frontends:
@@ -55,9 +57,6 @@ def token_source(arguments: argparse.Namespace) -> str:
 
 
 def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontends:
-    from emporium.cli.selection.credentials import token_of  # noqa: PLC0415 (slow to import)
-    from emporium.cli.selection.tunnel import Tunnel  # noqa: PLC0415
-
     token, ca_file = _read_token(source), ca_file_of(arguments) if arguments.ca_file else ""
     store = release.find(arguments)
     pods = release.running_pods(store, role)

@@ -12,6 +12,7 @@ from emporium.cli.shared.console import Console
 from emporium.core.ops.config.store_variable import STORE_VARIABLE
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import default_root
+lazy from emporium.client.addresses import frontends
 
 
 class _NotGiven(str):
@@ -123,8 +124,6 @@ def _default_directory() -> str:
 
 def _addresses(text: str) -> list[str]:
     """Validate addresses without normalizing them, since their scheme depends on `--ca-file`."""
-    from emporium.client.addresses import frontends  # noqa: PLC0415 (slow to import)
-
     frontends(text)
     return text.split(",")
 

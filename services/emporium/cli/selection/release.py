@@ -6,15 +6,13 @@ import json
 import shlex
 import sys
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from emporium.cli.selection.options import is_remote, use_of
 from emporium.cli.shared.console import Console
 from emporium.local.errors import CommandLineError, LocalError
-
-if TYPE_CHECKING:
-    from emporium.admin.backup.pods import Pods
-    from emporium.core.storage.row_table import Progress
+lazy from emporium.admin.backup.pods import Pods
+lazy from emporium.core.storage.row_table import Progress
 
 Pod = dict[str, Any]
 _COMPONENT: Final = "app.kubernetes.io/component"
@@ -29,8 +27,6 @@ def release_of(arguments: argparse.Namespace) -> Pods | None:
 def find(arguments: argparse.Namespace, progress: Progress = lambda _: None) -> Pods:
     """Find the store in `--namespace`. If the command writes, print the store's name on standard
     error."""
-    from emporium.admin.backup.pods import Pods  # noqa: PLC0415 (slow to import)
-
     context = vars(arguments).get("context") or ""
     if not context:
         # Read the current context once and pass it to every kubectl call. Otherwise a concurrent

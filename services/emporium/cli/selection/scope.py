@@ -8,6 +8,7 @@ from emporium.cli.selection import advice
 from emporium.cli.selection.options import apply_variable, given_urls
 from emporium.client._transports.tls import trusting
 from emporium.local.errors import CommandLineError
+lazy from emporium.client.addresses import base_url
 
 
 def enter(arguments: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
@@ -18,8 +19,6 @@ def enter(arguments: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
     arguments.cleanup = cleanup
     cleanup.enter_context(advice.about(arguments))
     if urls := given_urls(arguments):
-        from emporium.client.addresses import base_url  # noqa: PLC0415 (slow to import)
-
         ca_file = ca_file_of(arguments)
         try:
             for url in urls:

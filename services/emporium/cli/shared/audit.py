@@ -8,7 +8,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from emporium.admin.audit_files import download, output_directories, read_lines
 from emporium.admin.inspect.standalone import StandaloneFolder
@@ -19,9 +19,7 @@ from emporium.cli.shared.options import folder_of
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.core.ops.telemetry import audit_log
 from emporium.local.errors import CommandLineError
-
-if TYPE_CHECKING:
-    from emporium.admin.backup.pods import Pods
+lazy from emporium.admin.backup.pods import Pods
 
 _FOLLOW_S: Final = 0.2
 

@@ -6,15 +6,12 @@ import shlex
 import sys
 import tempfile
 from collections import deque
-from typing import TYPE_CHECKING
 
 from emporium.cli.selection.release import name_of, pods_hint
 from emporium.cli.shared.console import Console
 from emporium.core.contracts.rules.text import in_a_line
 from emporium.local.errors import CommandLineError, LocalError
-
-if TYPE_CHECKING:
-    from emporium.admin.backup.pods import Pods
+lazy from emporium.admin.backup.pods import Pods
 
 
 def show(arguments: argparse.Namespace, release: Pods, count: int, console: Console) -> int:

@@ -23,6 +23,9 @@ from typing import Any, Final, Protocol
 
 import requests
 from urllib3.exceptions import ProtocolError
+lazy from kubernetes import client, config
+lazy from kubernetes.client.exceptions import ApiException
+lazy from urllib3.exceptions import HTTPError
 
 from emporium.admin.public_ports import PublicPorts
 from emporium.core.contracts.roles import GROUPS
@@ -403,9 +406,6 @@ class InPodApi:
 
     def __init__(self, namespace: str) -> None:
         """Create API clients with the pod's credentials. Raises OSError outside of a pod."""
-        # Only the client image has this package, and only a pod can use it.
-        from kubernetes import client, config  # noqa: PLC0415
-
         try:
             config.load_incluster_config()
         except config.ConfigException as error:
@@ -470,9 +470,6 @@ class InPodApi:
 @contextlib.contextmanager
 def _as_os_error() -> Iterator[None]:
     """Convert the API server's rejections into RefusedError, and other failures into OSError."""
-    from kubernetes.client.exceptions import ApiException  # noqa: PLC0415
-    from urllib3.exceptions import HTTPError  # noqa: PLC0415
-
     try:
         yield
     except ApiException as error:

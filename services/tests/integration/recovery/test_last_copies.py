@@ -15,6 +15,7 @@ from emporium.admin.backup import pods
 from emporium.admin.backup.store_backup import read_store_backup
 from emporium.admin.recovery import force_new
 from emporium.cli.main import build_parser, main
+from emporium.cli.selection import release
 from emporium.cli.up.arguments import requested_store
 from emporium.core.contracts.messages.catalog_requests import (
     OrdersRegistered,
@@ -143,7 +144,7 @@ def test_every_journal_is_untrusted(folder, tmp_path, monkeypatch, fail, pulled)
         fail(path)
     if pulled:
         volumes, folder = folder, StoreFolder(tmp_path / "pulled")
-        monkeypatch.setattr(pods, "Pods", lambda *_, **__: FakePods(volumes, monkeypatch))
+        monkeypatch.setattr(release, "Pods", lambda *_, **__: FakePods(volumes, monkeypatch))
         assert run(folder, "pods", "pull", "-nshop", "--store=store", "--context=test") == 1
     assert run(folder, "verify") == 1
     assert backed_up(folder) == 3

@@ -17,6 +17,7 @@ from emporium.cli.status import health as status_health
 from emporium.cli.status import remote, table
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
+lazy from emporium.cli.status import stopped_groups
 
 REFRESH_S = 1.0
 _Status = tuple[str, list[table.ProcessReport], status_health.StoreHealth]
@@ -85,8 +86,6 @@ def _with_causes(
     health: status_health.StoreHealth, arguments: argparse.Namespace
 ) -> status_health.StoreHealth:
     if health.failed and arguments.namespace:
-        from emporium.cli.status import stopped_groups  # noqa: PLC0415 (slow to import)
-
         with contextlib.suppress(LocalError):  # the frontend's diagnosis is still worth showing
             return stopped_groups.with_causes(health, release.find(arguments))
     return health
