@@ -94,7 +94,7 @@ def _parse(lines: Iterable[str], name: str, options: ReadOptions, doubts: list[s
     limit = shop_limits.MAX_ITEMS if options.is_import else MAX_ITEMS
     try:
         drafts = list(islice(detection.drafts(lines, options, report, doubts), limit + 1))
-        other_decimals = currency.check(drafts, options)
+        other_currency = currency.check(drafts, options)
         items = dict(_validated(drafts, limit, options, report))
         if is_room_name(report.columns.get("uses", "")):
             _check_room_ids(drafts, items, options, report)
@@ -104,10 +104,10 @@ def _parse(lines: Iterable[str], name: str, options: ReadOptions, doubts: list[s
             _check_windows(report)
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
-    if other_decimals:
-        report.warnings[other_decimals] = []
+    if other_currency:
+        report.warnings[other_currency] = []
     if report.invalid and not (options.skip_invalid and (report.items or report.inactive)):
-        raise FileError("\n".join(filter(None, (_rejection(report, options), other_decimals))))
+        raise FileError("\n".join(filter(None, (_rejection(report, options), other_currency))))
     if not report.items and not (options.is_import and report.inactive):
         causes = f" (skipped: {', '.join(report.skipped)})" if report.skipped else ""
         raise FileError(f"{name}: no items found{causes}")

@@ -71,3 +71,13 @@ def test_a_delivery_has_no_currency():
     """It changes no price."""
     text = "sku,qty,price,currency\na,1,¥5,CNY"
     assert price(text, "€", is_import=True, stock_use="add") == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "store", "is_doubtful"),
+    [("INR", "S/", True), ("Yen", "$", True), ("Ksh", "KSh", False), ("INR", "", False)],
+)
+def test_a_name_that_cannot_be_compared_gets_a_warning(name, store, is_doubtful):
+    """The name or the store's sign is unknown, so the two may be the same currency."""
+    found = reader.parse(f"sku,price,currency\na,5,{name}", "file", ReadOptions(currency=store))
+    assert any(name in each for each in found.warnings) == is_doubtful

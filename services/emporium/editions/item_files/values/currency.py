@@ -35,10 +35,11 @@ _CENTS: Final = re.compile(r"[.,][0-9]{1,2}(?![0-9])")
 
 def check(drafts: Sequence[Draft], options: ReadOptions) -> str:
     """Raise CellError unless one currency fits the store and every name in the file. Returns a
-    warning if that currency usually has other decimal places than the store, or an empty string."""
+    warning if a name is unknown, or if that currency usually has other decimal places than the
+    store, and otherwise an empty string."""
     codes, source = _codes(options.currency), f"the store's currency, {options.currency}"
     firsts: dict[tuple[str, str], tuple[str, str]] = {}
-    name = ""
+    name, doubt, sign = "", "", options.currency
     for place, name, cell in _names(drafts, options):
         own, here = _codes(name), f"{name} on line {cell.line}"
         # Beside $5 in the same column, C$5 is another dollar.
@@ -47,13 +48,18 @@ def check(drafts: Sequence[Draft], options: ReadOptions) -> str:
         shared = [each for each in codes if each in own] if codes and own else codes or own
         if first != usual or (codes and not shared):
             cause = f"{name} is not {source if first == usual else where}; a store has one currency"
-            raise CellError(cell, cause)
+            rename = "; if that is no currency, rename the column" if place == "header" else ""
+            raise CellError(cell, cause + rename)
         codes, source = shared, source if shared == codes else here
+        if sign and not (own and _codes(sign)) and name.upper() != sign.upper():
+            doubt = (
+                doubt or f"{here} may not be the store's currency, {sign}; no price is converted"
+            )
     if "CNY" in codes and any(_CENTS.search(each.price.text) for each in drafts):
         codes = ["CNY"]  # yen share its sign, but have no decimal places
     decimals = options.price_decimals
     if not (name and codes) or (places := _DECIMALS.get(codes[0], DEFAULT_DECIMALS)) == decimals:
-        return ""
+        return doubt
     return (
         f"prices in {codes[0]} usually have {places} decimal places, but the store has {decimals},"
         f" so the API states a price of 5 as {5 * 10**decimals}; create the store with"
