@@ -84,7 +84,7 @@ class Edits:
         marked = in_flight(is_marked, (key_of("edit", *each[2:]) for each in self._outdated))
         for (line, name, field, _), was_edited in zip(self._outdated, marked, strict=True):
             if was_edited:
-                cause = f"{field} is as exported, but an import of this export has changed it"
+                cause = f"{field} is as exported, but an import of this or an equal row changed it"
                 self.conflicts.append((line, f"{name}: {cause}; to keep that, delete the row"))
             else:
                 self.warnings[f"{field} is not edited, so the store keeps its change"].append(line)

@@ -52,7 +52,9 @@ def test_an_exported_ticket_with_sales_needs_a_choice(shop, run):
     """Its stock is below its capacity too."""
     shop.client.buy("child", 1)
     shop.load(shop.export(hall={"capacity": 1}), "--dry-run")
-    assert "child" in run("check-items", shop.path, code=1).err
+    error = run("check-items", shop.path, code=1).err
+    assert "child" in error
+    assert "import --dry-run" in error  # a lower capacity would take seats from this store
 
 
 @pytest.mark.parametrize("rule", ["limit_per_customer", "sale_ends_at"])

@@ -121,7 +121,7 @@ class Offers:
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
-        return with_one_quantity(draft, self._may_drop_stock)
+        return with_one_quantity(draft, self._may_drop_stock, is_export=is_ours(sheet.header))
 
     def _may_drop_stock(self, draft: Draft) -> bool:
         """Whether a row's capacity overrides its stock. The two differ in the export of a room with

@@ -41,7 +41,9 @@ def capacity_of(cell: FileCell, mark: str) -> int:
     return amounts.stock_of(cell, mark)
 
 
-def with_one_quantity(draft: Draft, may_drop_stock: Callable[[Draft], bool]) -> Draft:
+def with_one_quantity(
+    draft: Draft, may_drop_stock: Callable[[Draft], bool], *, is_export: bool
+) -> Draft:
     """Keep only one of the draft's two quantities: the capacity if the row has one and is not sold
     out, and otherwise the stock. Raises CellError if they differ, unless `may_drop_stock`."""
     for each, cell in draft.attributes:
@@ -51,10 +53,14 @@ def with_one_quantity(draft: Draft, may_drop_stock: Callable[[Draft], bool]) -> 
                 return draft._replace(attributes=others)
             stock = draft.stock.text
             if stock.lower() not in {*NO_VALUE, cell.text.lower()} and not may_drop_stock(draft):
+                other = (
+                    "for its own store, check this file with `import --dry-run`; for a new one, "
+                )
                 raise CellError(
                     cell,
-                    f"{draft.item.text[:80]} also has the stock {stock[:40]!r}; to sell only that,"
-                    " make it the capacity; to sell the whole capacity, empty the stock, or pass"
+                    f"{draft.item.text[:80]} also has the stock {stock[:40]!r};"
+                    f" {other if is_export else ''}to sell only that stock, make it the capacity;"
+                    " to sell the whole capacity, empty the stock, or pass"
                     f" --column capacity={shlex.quote(cell.column)}",
                 )
             return draft._replace(stock=draft.stock.holding(""))
