@@ -193,7 +193,7 @@ resource "terraform_data" "check_shop" {
 
     precondition {
       condition     = !local.install_store || !local.plain_shop
-      error_message = "The shop edition would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
+      error_message = "A store that needs tokens would be published over plain HTTP, so tokens and orders would cross the internet unencrypted. Set shop_host and shop_zone for HTTPS, or public_shop = false."
     }
   }
 }
@@ -211,7 +211,13 @@ locals {
   ])
   balancer_has_certificate = local.service_has_certificate || (local.public_shop && var.shop_host != "")
 
-  plain_shop = local.edition == "shop" && local.service_type == "LoadBalancer" && local.plain_http && !local.service_has_certificate
+  # As in the chart's emporium.checkExposure.
+  private     = coalesce(concat([for values in local.overrides : try(tobool(values.private), null)], [false])...)
+  needs_token = coalesce(concat([for values in local.overrides : try(tobool(values.order.needsToken), null)], [false])...)
+  faults      = coalesce(concat([for values in local.overrides : try(tobool(values.faults), null)], [false])...)
+  has_tokens  = local.edition == "shop" || ((local.private || local.needs_token) && !local.faults)
+
+  plain_shop = local.has_tokens && local.service_type == "LoadBalancer" && local.plain_http && !local.service_has_certificate
 }
 
 # Unlike a precondition, a check only warns.

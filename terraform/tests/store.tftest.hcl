@@ -160,6 +160,16 @@ run "a_shop_over_plain_http_is_rejected" {
   expect_failures = [terraform_data.check_shop]
 }
 
+run "a_private_course_edition_over_plain_http_is_rejected" {
+  command = plan
+
+  variables {
+    chart_values = ["private: false", "private: true"]
+  }
+
+  expect_failures = [terraform_data.check_shop]
+}
+
 run "variables_acknowledge_what_the_chart_cannot_see" {
   command = plan
 
