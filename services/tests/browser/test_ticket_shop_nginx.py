@@ -30,6 +30,8 @@ ADDRESSES = (f"127.1.{n // 250}.{n % 250 + 1}" for n in itertools.count())
 CROWD = 10
 TITLE = """<i>regular</i> '"><script>alert(1)</script>"""
 CART = {"regular": 1}
+# A form that waits for a starting worker would signal a rush, in which `/pay` needs several turns.
+ONE_TURN = ("rate=20r/s", "rate=1r/m"), (" burst=1000", ""), ("X-Request-Start $msec", "X-Unused 1")
 
 
 @pytest.fixture(scope="module")
@@ -175,10 +177,9 @@ def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts
 
 def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):
     """All buyers and the JSON route share the queue, but visitors without a cookie stay out."""
-    edits = ("rate=20r/s", "rate=1r/m"), (" burst=1000", "")
     with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
         store.client.create_item("regular", topic="tickets", price=100, stock=9)
-        with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, *edits):
+        with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, *ONE_TURN):
             assert visit(shop.url + "/pay").status_code == 200
             first, second = (visit(shop.url + "/cart", CART) for _ in range(2))
             assert visit(shop.url + "/checkout/a", CART, "127.0.0.1").status_code == 503
@@ -190,7 +191,7 @@ def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):
 def test_only_an_admitted_storefront_joins_the_queue_for_stripe(tmp_path):
     """The queue has one turn, which the buyer gets. The storefront is admitted as in the manual."""
     admit = "default public;", "default public; 127.0.0.9 private;"
-    edits = ("rate=20r/s", "rate=1r/m"), (" burst=1000", ""), admit
+    edits = *ONE_TURN, admit
     with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
         store.client.create_item("regular", topic="tickets", price=100, stock=9)
         with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, *edits):
