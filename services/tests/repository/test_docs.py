@@ -82,6 +82,8 @@ def test_the_drawn_states_are_those_of_the_code() -> None:
 @pytest.mark.parametrize("name", references.PAGES)
 def test_generated_references_are_current(name, monkeypatch, tmp_path):
     """They do not depend on the user's environment."""
+    monkeypatch.setattr("emporium.core.ops.certificate_files.refresh", dict)  # of earlier tests
+    monkeypatch.setattr("emporium.core.ops.watched_files.problems", dict)
     for variable in ("HOME", "XDG_STATE_HOME", "EMPORIUM_CATALOG", "EMPORIUM_OPERATOR_TOKEN_FILE"):
         monkeypatch.setenv(variable, str(tmp_path))
     page = (references.DIRECTORY / name).read_text("utf-8")

@@ -1,5 +1,6 @@
 """The seeded season of `tests/support/season.py`, in one process and on a real store."""
 
+import threading
 from urllib.parse import urlsplit
 
 import pytest
@@ -28,12 +29,16 @@ class WiredStore:
     def __init__(self):
         self.wired, self.client = WiredFrontend(), Client("127.0.0.1:1", deadline_s=0)
         self.shop, client = self.wired.shop, self.client
+        self._lock = threading.Lock()  # an import sends from threads, but the fakes allow only one
         client._new_call = lambda: Operations(client._shared, client._transport, self.fetch)
 
     async def fetch(self, _call, method, url, headers=None, body=None):
         path, query = urlsplit(url)[2:4]
         headers = {**(headers or {}), "Authorization": f"Bearer {TOKEN}"}
-        reply = self.wired.client.open(f"{path}?{query}", method=method, json=body, headers=headers)
+        with self._lock:
+            reply = self.wired.client.open(
+                f"{path}?{query}", method=method, json=body, headers=headers
+            )
         return HttpAnswer(reply.status_code, reply.json, reply.headers)
 
     def expire(self, _number):
