@@ -184,8 +184,8 @@ class CatalogService(HasReaders):
         self._push_clock = 0  # the log time, computed once for all messages of a push
         self._under_way: dict[str, int] = {}  # units in undecided orders, by item
         self._used_lines = 0
-        # The highest attempt number received, by order group and replica.
-        self._newest_attempt: dict[tuple[str, int], int] = {}
+        # The number and the deadline of the newest attempt, by order group and replica.
+        self._newest_attempt: dict[tuple[str, int], tuple[int, int]] = {}
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
         self._expirer = Expirer(state, self._pending)
@@ -667,12 +667,16 @@ class CatalogService(HasReaders):
 
         A duplicate repeats an attempt number, whereas a real retry has a higher number. If both
         duplicates were served, one could be rejected as overloaded while the other sells, and the
-        client would get a definite failure for a sale."""
+        client would get a definite failure for a sale.
+
+        A leader whose disks were rolled back can repeat its epoch, and so its numbers. Its attempts
+        are recognized by a deadline that no earlier attempt of the former process can have."""
         submitted = request.take if isinstance(request, RequestTake) else request
         sender = (submitted.order_group, pushed.replica)
-        if request.number <= self._newest_attempt.get(sender, 0):
+        newest, until = self._newest_attempt.get(sender, (0, 0))
+        if request.number <= newest and submitted.deadline_stamp <= until + TAKE_LIFE_MS:
             return
-        self._newest_attempt[sender] = request.number
+        self._newest_attempt[sender] = request.number, submitted.deadline_stamp
         remaining_ms = min(submitted.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
         # An attempt past its deadline is committed too. `apply` then rejects it with `TakeFenced`,
         # which tells its sender the current log time.

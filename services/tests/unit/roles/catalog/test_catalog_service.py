@@ -40,7 +40,7 @@ from emporium.core.contracts.messages.failures import (
     Unavailable,
 )
 from emporium.core.contracts.messages.shop_requests import EditItems, ItemEdit
-from emporium.core.contracts.rules.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium.core.contracts.rules.limits import FOLLOWED_MS, FOLLOWED_SALES, TAKE_LIFE_MS
 from emporium.core.replication import wire
 from emporium.core.replication.effects import (
     NOT_LEADER,
@@ -500,3 +500,23 @@ def test_an_expired_sales_stream_subscription_makes_room_for_another_order_repli
     replica.receive(FollowLedger(0), role="order", replica=99)
     sell(replica, "r1")
     assert [each.replica for each in replica.context.pushes] == [99]
+
+
+def test_a_rolled_back_order_leader_may_repeat_its_attempt_numbers() -> None:
+    """It can win its old epoch again. Duplicates and overtaken attempts are still dropped."""
+    replica = catalog()
+
+    def is_served(number: int, later_ms: int) -> bool:
+        proposed = len(replica.context.proposed)
+        attempt = take_stock(f"r{next(NUMBERS)}", deadline_stamp=START + later_ms)
+        replica.receive(RequestTake(number, attempt), role="order", replica=1)
+        served = len(replica.context.proposed) > proposed
+        replica.commit()
+        return served
+
+    assert is_served(900, 0)
+    assert not is_served(900, 0)
+    assert not is_served(899, TAKE_LIFE_MS)
+    assert is_served(1, TAKE_LIFE_MS + 1)
+    assert not is_served(1, TAKE_LIFE_MS + 1)
+    assert is_served(2, TAKE_LIFE_MS + 1)
