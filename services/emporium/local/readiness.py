@@ -23,6 +23,7 @@ from typing import Any
 from emporium.core.contracts.health.commands import RECOVER_CATALOG
 from emporium.core.contracts.health.processes import STARTING
 from emporium.core.contracts.messages.bugs import CANNOT_APPLY
+from emporium.core.contracts.messages.missing_orders import OWNER
 from emporium.core.contracts.messages.replica_gauges import COPYING_LEDGER
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
@@ -155,6 +156,14 @@ def missing_orders(launcher: Launcher) -> str:
     statuses = [status_of(each) or {} for each in launcher.plan.of("catalog")]
     leaders = [each for each in statuses if each.get("leading")]
     return max((str(each.get("missing_orders", "")) for each in leaders or statuses), default="")
+
+
+def awaits_claim(launcher: Launcher) -> bool:
+    """Whether the catalog waits for its archive's claim, or a frontend still believes that."""
+    token, frontends = launcher.folder.token(), launcher.plan.of("frontend")
+    views = (get_json(each.host, each.port, "/v1/cluster", token)[1] for each in frontends)
+    leaders = (each for view in views for each in _records(view) if each.get("leading"))
+    return OWNER in chain([missing_orders(launcher)], (x.get("missing_orders") for x in leaders))
 
 
 def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:

@@ -39,16 +39,17 @@ from tests.support.in_memory.archived_shop import HOUR, START, Shop, restored
 from tests.support.in_memory.wired_shop import cancel, confirm
 from tests.support.level_3 import call, expect_everything_kept, sender, use_everything
 from tests.support.processes import s3_server
-from tests.support.processes.up_process import Up, config_text
+from tests.support.processes.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
 
 @contextlib.contextmanager
-def running(data, *words, catalog=1):
-    """A shop under `emporium up`."""
+def running(data, *words, catalog=1, path=None):
+    """A shop under `emporium up`. `path` has modules for its processes."""
     config = data.with_name("config")
     config.write_text(config_text({"frontend": 1, "catalog": catalog, "order": 1}))
-    up = Up(*map(str, ("--data", data, "--config", config, "--edition", "shop", *words)))
+    words = ("--data", data, "--config", config, "--edition", "shop", *words)
+    up = Up(*map(str, words), through=("env", f"PYTHONPATH={path}:{SERVICES}") if path else ())
     try:
         up.ready()
         yield LocalCluster.running(StoreFolder(data))
@@ -66,6 +67,17 @@ def restore_replica(source, data, *words, peers="127.0.0.1:1"):
     """The exit code of the init container."""
     usual = ["--data", str(data), "--catalog", peers, "--edition=shop", "--price-decimals=2"]
     return restore_replica_module.main([str(source), *usual, *words])
+
+
+@pytest.mark.acceptance
+def test_a_store_is_ready_only_once_its_frontends_know_of_the_claim(tmp_path):
+    """Until then, they reject confirmations. Here the replicas report every two seconds."""
+    (tmp_path / "sitecustomize.py").write_text(
+        "from emporium.core.node import replica\nreplica.PERIOD_MS = 2_000.0\n"
+    )
+    archive = new_archive(tmp_path / "archive")
+    with running(tmp_path / "data", "--archive", archive, path=tmp_path) as store:
+        assert call(sender(store), "GET /v1/cluster")["health"]["selling"]
 
 
 @pytest.mark.acceptance

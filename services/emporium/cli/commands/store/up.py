@@ -30,7 +30,6 @@ from emporium.cli.up.lossy_output import lossy_output
 from emporium.cli.up.settings import add_setting_options, record_settings
 from emporium.cli.up.supervisor import Supervisor
 from emporium.contracts.edition import SHOP
-from emporium.core.contracts.messages.missing_orders import OWNER
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.config.arguments import whole_number
 from emporium.core.ops.config.settings import SETTINGS, Address
@@ -45,7 +44,13 @@ from emporium.local.folder import StoreFolder
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
-from emporium.local.readiness import POLL_S, get_json, missing_orders, wait_until_answers
+from emporium.local.readiness import (
+    POLL_S,
+    awaits_claim,
+    get_json,
+    missing_orders,
+    wait_until_answers,
+)
 
 READY_S = 60.0
 
@@ -225,7 +230,7 @@ def _start(
     absent = wait_until_answers(launcher, READY_S, waiting, reopening=reopening)
     create_missing_table(requested)
     archiver, until = start_archiver(), time.monotonic() + READY_S
-    while archiver and missing_orders(launcher) == OWNER and time.monotonic() < until:
+    while archiver and awaits_claim(launcher) and time.monotonic() < until:
         if archiver.problem:  # it cannot claim the archive
             break
         time.sleep(POLL_S)
