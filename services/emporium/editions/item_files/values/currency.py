@@ -37,9 +37,10 @@ def check(drafts: Sequence[Draft], options: ReadOptions) -> str:
     """Raise CellError unless one currency fits the store and every name in the file. Returns a
     warning if a name is unknown, or if that currency usually has other decimal places than the
     store, and otherwise an empty string."""
-    codes, source = _codes(options.currency), f"the store's currency, {options.currency}"
+    sign, store_codes = options.currency, _codes(options.currency)
+    codes, source = store_codes, f"the store's currency, {sign}"
     firsts: dict[tuple[str, str], tuple[str, str]] = {}
-    name, doubt, sign = "", "", options.currency
+    name = doubt = ""
     for place, name, cell in _names(drafts, options):
         own, here = _codes(name), f"{name} on line {cell.line}"
         # Beside $5 in the same column, C$5 is another dollar.
@@ -51,10 +52,8 @@ def check(drafts: Sequence[Draft], options: ReadOptions) -> str:
             rename = "; if that is no currency, rename the column" if place == "header" else ""
             raise CellError(cell, cause + rename)
         codes, source = shared, source if shared == codes else here
-        if sign and not (own and _codes(sign)) and name.upper() != sign.upper():
-            doubt = (
-                doubt or f"{here} may not be the store's currency, {sign}; no price is converted"
-            )
+        if sign and not (doubt or (own and store_codes)) and name.upper() != sign.upper():
+            doubt = f"{here} may not be the store's currency, {sign}; no price is converted"
     if "CNY" in codes and any(_CENTS.search(each.price.text) for each in drafts):
         codes = ["CNY"]  # yen share its sign, but have no decimal places
     decimals = options.price_decimals

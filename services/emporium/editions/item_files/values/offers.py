@@ -121,7 +121,7 @@ class Offers:
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
-        return with_one_quantity(draft, self._may_drop_stock, is_export=is_ours(sheet.header))
+        return with_one_quantity(draft, self._may_drop_stock, is_export=self._is_export)
 
     def _may_drop_stock(self, draft: Draft) -> bool:
         """Whether a row's capacity overrides its stock. The two differ in the export of a room with
@@ -133,7 +133,11 @@ class Offers:
         record = parse_record(cells.record or "") if cells else None
         if record and record.stock in readings(draft.stock.text).values():
             return bool(record.owner(self._stored))  # the row may be a copy for a new room
-        return is_ours(sheet.header) and by_hash([draft.item.text]).keys() <= self._stored.keys()
+        return self._is_export and by_hash([draft.item.text]).keys() <= self._stored.keys()
+
+    @cached_property
+    def _is_export(self) -> bool:
+        return is_ours(self._sheet.header)
 
     @cached_property
     def _stored(self) -> dict[str, str]:
