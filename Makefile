@@ -14,12 +14,19 @@ READY := $(VENV)/installed
 LOCAL_READY := $(VENV)/installed-local
 # The tests of a file stay on one worker, so that they can share a running store.
 PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
-PYTEST = $(RUN) -m pytest $(PARALLEL) --durations=10
-PAGE_TESTS ?= not long
 REPOSITORY_TESTS := services/tests/repository
-REGULAR := not long and not slow and not acceptance and not planted
-# QUICK=1 reduces a suite to the part that CI runs. pytest obeys the last -m.
-QUICK_TESTS = $(if $(filter 1,$(QUICK)),-m "acceptance and not long")
+
+# SUITE=ci, full or release makes `make test` and `make e2e` run their slice of that suite.
+# A test with several of these markers belongs to the largest suite.
+SUITE :=
+MARKERS_ := not ci and not full and not release
+MARKERS_ci := ci and not full and not release
+MARKERS_full := not release
+MARKERS_release := release or not release
+ifeq ($(SUITE),release)
+export HYPOTHESIS_EXAMPLES := 100
+endif
+PYTEST = $(RUN) -m pytest $(if $(and $(SUITE),$(filter true,$(CI))),--no-skips)
 
 # Tests start hundreds of processes, each of which would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -143,13 +150,6 @@ bench-rivals: $(READY) build/rivals/installed ## Compare throughput with Postgre
 bench-sale: $(READY) build/rivals/installed ## Compare only a ticket sale on simulated cloud disks (needs postgresql, cc, root)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench sale $(ARGS)
 
-apt_install = { echo "Installing $(1) ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
-  apt-get -qq install -y --no-install-recommends $(1) >/dev/null; }
-
-.PHONY: bench-packages
-bench-packages: ## Install Debian's wrk if it is missing; needs root
-	@command -v wrk >/dev/null || $(call apt_install,wrk)
-
 build/rivals/installed: requirements/rivals.txt $(READY)
 	@rm -rf build/rivals
 	@$(RUN) -m pip --disable-pip-version-check install --quiet --require-hashes \
@@ -187,7 +187,7 @@ check: $(READY) ## Check lint, formatting, types, dead code, imports, links and 
 	echo "== vulture"; $(BIN)/vulture || failed="$$failed dead-code"; \
 	echo "== import-linter"; $(BIN)/lint-imports --no-cache --no-logo || failed="$$failed imports"; \
 	if [ -n "$(REPOSITORY_TESTS)" ]; then echo "== repository"; \
-	  $(PYTEST) -q -m "$(REGULAR)" $(REPOSITORY_TESTS) || failed="$$failed repository"; fi; \
+	  $(PYTEST) $(PARALLEL) -q -m "$(MARKERS_)" $(REPOSITORY_TESTS) || failed="$$failed repository"; fi; \
 	if [ -n "$$failed" ]; then echo "make check: failed:$$failed"; exit 1; fi; \
 	echo "make check: passed"
 
@@ -200,32 +200,41 @@ format: $(READY) ## Format the code, and fix what can be fixed safely
 docs: $(READY) ## Regenerate the command, settings, metrics and Python references in docs/reference/
 	@$(RUN) -m emporium_tools.references
 
-.PHONY: test-quick
-test-quick: $(READY) ## Run the unit and HTTP tests and a few simulation seeds
-	@$(PYTEST) -q -m "$(REGULAR)" services/tests/unit \
-	  services/tests/simulation/test_simulation.py $(ARGS)
-
 .PHONY: test
 test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WORKERS=4)
-	@$(PYTEST) -m "$(REGULAR)" $(TESTS) $(ARGS)
+	@$(PYTEST) $(PARALLEL) --durations=10 \
+	  -m "$(or $(MARKERS_$(SUITE)),$(error SUITE must be ci, full or release, not '$(SUITE)'))" \
+	  $(or $(LOCAL_TESTS),$(if $(SUITE),$(ALL_LOCAL_TESTS))) $(ARGS)
 
-.PHONY: test-acceptance
-test-acceptance: $(READY) ## Run the commands in the README and lessons, and the local scenarios
-	@$(PYTEST) -m "(acceptance or slow) and not long" $(QUICK_TESTS) $(TESTS) $(ARGS)
-
-.PHONY: test-planted
-test-planted: $(READY) ## Check that the simulation detects each injected bug
-	@$(RUN) -m pytest -q --timeout 0 -m "planted and not long" services/tests/simulation $(ARGS)
-
-# Four stores under load would starve each other on two cores.
-.PHONY: test-long
-test-long: WORKERS = 2
-test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes and seeds
-	@$(PYTEST) -m "long or slow or acceptance" $(TESTS) $(ARGS)
+# The release tests of the cluster tool start real clusters, so cluster-test runs them.
+ALL_LOCAL_TESTS = services/tests terraform/tests k8s-tests/unit \
+  $(if $(filter release,$(SUITE)),,k8s-tests/cluster/tests)
+LOCAL_TESTS = $(filter-out $(CLUSTER_TESTS),$(TESTS:./%=%))
+SLICES = $(if $(TESTS),$(if $(LOCAL_TESTS),test) $(if $(CLUSTER_TESTS),e2e),test e2e)
 
 .PHONY: test-full
-test-full: ## Run every test, for several hours; `.ci/run --part NAME` runs one part
-	@.ci/run --full
+test-full: test-packages ## Test the store, the pages and the chart, also on Kubernetes (TESTS=PATH)
+	@$(MAKE) --no-print-directory --keep-going $(SLICES) SUITE=full
+
+.PHONY: test-release
+test-release: test-packages ## Run every test with all seeds and platforms, for hours (TESTS=PATH)
+	@$(MAKE) --no-print-directory --keep-going $(SLICES) \
+	  $(if $(TESTS),,test-platforms) SUITE=release
+
+.PHONY: test-platforms
+test-platforms: MINUTES = 1
+test-platforms: test-lowest fuzz chart-memory images-compare compose-test cluster-test e2e-helm3 e2e-kind ## Run the release tests that need the machine to themselves
+
+apt_install = { echo "Installing $(1) ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
+  apt-get -qq install -y --no-install-recommends $(1) >/dev/null; }
+
+# Elsewhere, the tests say which program they miss.
+.PHONY: test-packages
+test-packages: ## As root on Debian or Ubuntu, install Chromium, nginx and wrk if they are missing
+	@[ "$$(id -u)" -eq 0 ] && command -v apt-get >/dev/null || exit 0; \
+	{ command -v chromium || command -v chromium-browser; } >/dev/null || \
+	  $(call apt_install,chromium fonts-dejavu-core) || exit 1; \
+	{ command -v nginx && command -v wrk; } >/dev/null || $(call apt_install,nginx-light wrk)
 
 LOWEST_TESTS := unit/roles/frontend unit/client unit/core/http integration/roles/test_traces.py \
   integration/roles/test_serve.py unit/local unit/core/net/test_frames.py \
@@ -236,7 +245,7 @@ LOWEST_TESTS := unit/roles/frontend unit/client unit/core/http integration/roles
 .PHONY: test-lowest
 test-lowest: build/lowest/installed ## Run the demo and library-facing tests on the lowest declared versions
 	@PYTHONPATH=services build/lowest/bin/python -m emporium demo --output output/lowest
-	@build/lowest/bin/python -m pytest -q $(PARALLEL) -m "not long" \
+	@build/lowest/bin/python -m pytest -q $(PARALLEL) -m "not release" \
 	  -W ignore::DeprecationWarning $(addprefix services/tests/,$(LOWEST_TESTS)) $(ARGS)
 
 build/lowest/installed: requirements/lowest.txt $(READY)
@@ -261,11 +270,9 @@ build/fuzz/installed: requirements/fuzz.txt $(READY)
 # Its API version must be the version that docs/ticket_sale/billing.py pins.
 STRIPE_MOCK_VERSION := v0.208.0
 
-.PHONY: test-stripe
-test-stripe: $(READY) ## Check the ticket shop's Stripe calls against stripe-mock (needs Go)
-	@GOBIN="$(CURDIR)/build/stripe" go install github.com/stripe/stripe-mock@$(STRIPE_MOCK_VERSION)
-	@STRIPE_MOCK="$(CURDIR)/build/stripe/stripe-mock" $(RUN) -m pytest -q -m slow -k stripe_mock \
-	  services/tests/integration/selling/test_ticket_sale_payments.py $(ARGS)
+build/stripe/installed: Makefile
+	@GOBIN="$(CURDIR)/$(@D)" go install github.com/stripe/stripe-mock@$(STRIPE_MOCK_VERSION)
+	@touch $@
 
 # Files that are older than the linter are exempt.
 JAVASCRIPT = $(filter-out $(shell cat services/tests/typescript/unlinted.txt), \
@@ -276,22 +283,6 @@ javascript-check: build/typescript/installed ## Lint and check the format of new
 	@build/typescript/node_modules/.bin/biome check --error-on-warnings --indent-style=space \
 	  --line-width=120 $(ARGS) services/tests/typescript/package.json $(JAVASCRIPT)
 
-WAYS_IN := services/tests/integration/selling/test_ways_in.py
-
-.PHONY: test-typescript
-test-typescript: $(READY) build/typescript/installed ## Compile and run a client generated from the OpenAPI document (needs npm)
-	@$(RUN) services/tests/typescript/documents.py build/typescript
-	@cp services/tests/typescript/usage.ts build/typescript
-	@cd build/typescript && npm run --silent check
-	@[ "$(QUICK)" = 1 ] || TYPESCRIPT_TOOLS="$(CURDIR)/build/typescript" $(RUN) -m pytest -q \
-	  -k TestTypeScript $(WAYS_IN) $(ARGS)
-	@echo "make test-typescript: passed"
-
-.PHONY: test-go
-test-go: $(READY) ## Build and run a Go client generated from the OpenAPI document (needs Go)
-	@command -v go >/dev/null || { echo "make test-go: not run: requires Go" >&2; exit 1; }
-	@GO_CLIENT=1 $(RUN) -m pytest -q --timeout 900 -k TestGo $(WAYS_IN) $(ARGS)
-
 build/typescript/installed: services/tests/typescript/package.json services/tests/typescript/package-lock.json
 build/mermaid/installed: $(SITE)/package.json $(SITE)/package-lock.json
 build/typescript/installed build/mermaid/installed:
@@ -300,31 +291,13 @@ build/typescript/installed build/mermaid/installed:
 	@cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund --loglevel error
 	@touch $@
 
-.PHONY: test-site
-test-site: $(READY) build/site/installed ## Test the builder of `make site`
-	@$(RUN) -m pytest -q -m slow services/tests/repository/test_site.py $(ARGS)
-
 .PHONY: mutants
 mutants: $(READY) ## Run mutation tests on a package (PACKAGE=cache SAMPLE=100, or all)
 	@$(RUN_IN_SERVICES) -m tests.mutants $(PACKAGE) --sample $(SAMPLE) $(ARGS)
 
-.PHONY: test-page
-test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
-	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
-	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 3 --dist loadfile \
-	  -m "$(PAGE_TESTS)" $(QUICK_TESTS) services/tests/browser $(ARGS)
-
 .PHONY: page-pictures
 page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in the README and docs
 	@export PYTHONPATH=.:../build/page && $(RUN_IN_SERVICES) -m tests.browser.pictures
-
-.PHONY: page-packages
-page-packages: ## Install Debian's Chromium and nginx if they are missing; needs root
-	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || \
-	  $(call apt_install,chromium fonts-dejavu-core)
-	@command -v nginx >/dev/null || [ "$$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null || \
-	  $(call apt_install,nginx-light)
 
 build/page/installed: requirements/page.txt $(READY)
 	@rm -rf build/page
@@ -335,7 +308,7 @@ build/page/installed: requirements/page.txt $(READY)
 .PHONY: coverage
 coverage: $(READY) ## Report the coverage of the in-process tests
 	@mkdir -p output
-	@$(BIN)/coverage run -m pytest -q -m "not local" $(TESTS) $(ARGS)
+	@$(BIN)/coverage run -m pytest -q -m "not local and $(MARKERS_full)" $(TESTS) $(ARGS)
 	@$(BIN)/coverage combine -q
 	@$(BIN)/coverage report
 

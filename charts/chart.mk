@@ -1,24 +1,16 @@
 ##@ Chart
 
-.PHONY: chart-check
-chart-check: $(READY) ## Lint, validate and test the Helm chart
-	@$(RUN) charts/check.py check
-
-.PHONY: chart-check-full
-chart-check-full: $(READY) ## Also run kube-score, all quoting cases and the image reproducibility check
-	@$(RUN) charts/check.py check --full
-
 .PHONY: chart-memory
 chart-memory: $(READY) ## Run the documented maxima under the chart's memory limits (requires root and wrk)
 	@PYTHONPATH=services:k8s-tests/cluster $(RUN) charts/memory.py $(ARGS)
 
 .PHONY: chart-examples
 chart-examples: $(READY) ## Render the example values to output/chart-examples
-	@$(RUN) charts/check.py examples
+	@$(RUN) charts/render.py examples
 
 .PHONY: chart-render
-chart-render: $(READY) ## Regenerate the chart's values schema, README and examples
-	@$(RUN) charts/check.py render
+chart-render: $(READY) ## Regenerate the chart's values schema, defaults and README
+	@$(RUN) charts/render.py
 
 ##@ Install on Kubernetes
 

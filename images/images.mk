@@ -18,11 +18,11 @@ images-push: registry-given images ## Build and push amd64 and arm64 images; log
 	  --platforms "$(PLATFORMS)"
 
 .PHONY: compose-test
-compose-test: images ## Test the Docker Compose deployment and the Bake builds
-	@PATH="$$PATH:$(COMPOSE)/bin" $(RUN) -m pytest -q images/tests $(ARGS)
+compose-test: compose-packages images ## Test the Docker Compose deployment and the Bake builds
+	@PATH="$$PATH:$(COMPOSE)/bin" $(PYTEST) -q images/tests $(ARGS)
 
 .PHONY: compose-packages
-compose-packages: ## Install Podman, Compose and Buildx; requires root and micromamba
+compose-packages: cluster-packages ## Install Podman, Compose and Buildx; requires root and micromamba
 	@{ command -v podman && command -v /usr/lib/podman/aardvark-dns; } >/dev/null || { \
 	  echo "Installing podman, netavark and aardvark-dns ..."; \
 	  apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
@@ -39,12 +39,6 @@ sbom: $(READY) ## Write an SPDX bill of materials for each image to output/image
 .PHONY: images-compare
 images-compare: $(READY) ## Check that two clones of HEAD produce identical images
 	@$(RUN) images/build.py compare $(ROLES)
-
-# shellcheck and pyflakes are disabled so that the result does not depend on what is installed.
-.PHONY: workflow-check
-workflow-check: $(READY) ## Lint the GitHub workflow with actionlint
-	@actionlint=$$($(RUN) -m emporium_tools.install actionlint) && \
-	  "$$actionlint" -shellcheck= -pyflakes= .github/workflows/*.yaml
 
 .PHONY: release
 release: $(READY) ## Set the version, commit and tag (VERSION=X.Y.Z URL=https://...)

@@ -86,7 +86,7 @@ def set_version(version: str, url: str) -> None:
         _write("README.md", _with_published_chart(readme, read_source()))
         heading = f"{UNRELEASED}\n## {version} - {time.strftime('%Y-%m-%d')}\n"
         _write(str(CHANGES), changes.replace(UNRELEASED, heading, 1))
-        run([sys.executable, ROOT / "charts" / "check.py", "render"], TOOLS_S, show_all=True)
+        run([sys.executable, ROOT / "charts" / "render.py"], TOOLS_S, show_all=True)
         _git("commit", "--all", "--message", f"Version {version}")
         _git("tag", "--annotate", f"v{version}", "--message", f"Version {version}")
     except BaseException:

@@ -1,5 +1,5 @@
 # Runs .ci/run on Linux, and the demo, a store, the shop and the first lesson on macOS.
-# Every week and for a version tag, also runs each part of the full suite.
+# Every week runs the full suite, and for a version tag or on request the release suite.
 # For a version tag, then publishes the chart and the signed images, with SBOM and
 # provenance attestations, to ghcr.io/OWNER/REPOSITORY, and the Python packages as a GitHub release.
 name: CI
@@ -10,27 +10,16 @@ on:
   workflow_dispatch:
 permissions: {contents: read}
 jobs:
-  plan:
-    runs-on: ubuntu-24.04
-    outputs: {parts: "${{ steps.list.outputs.parts }}"}
-    steps:
-      - uses: actions/checkout@v7
-      - id: list
-        shell: bash
-        run: |
-          parts=$({ echo ci; [ "$FULL" = false ] || .ci/run --list-parts; } | jq -Rnc '[inputs]')
-          echo "parts=$parts" >>"$GITHUB_OUTPUT"
-        env:
-          FULL: >-
-            ${{ startsWith(github.ref, 'refs/tags/v') || github.event_name == 'schedule'
-            || github.event_name == 'workflow_dispatch' }}
   test:
-    needs: plan
     strategy:
       fail-fast: false
-      matrix: {part: "${{ fromJSON(needs.plan.outputs.parts) }}"}
+      matrix: # a job can last six hours, so the release suite is divided
+        command: >-
+          ${{ fromJSON((startsWith(github.ref, 'refs/tags/v') || github.event_name == 'workflow_dispatch')
+          && '[".ci/run", "make test-release TESTS=k8s-tests/tests", "make test-packages test SUITE=release",
+          "make test-packages test-platforms SUITE=release"]'
+          || github.event_name == 'schedule' && '["make test-full"]' || '[".ci/run"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with: {fetch-depth: 0}
@@ -56,16 +45,15 @@ jobs:
           restore-keys: tools-${{ runner.arch }}-
       - uses: hashicorp/setup-terraform@v4
         with: {terraform_wrapper: false}
-      - run: .ci/run
-        if: matrix.part == 'ci'
-      - name: Run the part as root, with its own cluster and container engine
-        if: matrix.part != 'ci'
+      - name: Run the tests as root, with their own cluster and container engine
         run: |
           sudo systemctl stop docker.socket docker.service
           sudo ip link delete docker0
           sudo rm -f "$(command -v kind)" "$(command -v docker)"
-          sudo env PATH="$PATH" .ci/run --part "$PART"
-        env: {PART: "${{ matrix.part }}"}
+          sudo git config --system safe.directory "*"
+          sudo env CI=true PATH="$PATH" XDG_CACHE_HOME="$HOME/.cache" sh -c "$COMMAND"
+          sudo chown -R "$USER" ~/.cache/emporium
+        env: {COMMAND: "${{ matrix.command }}"}
   macos:
     runs-on: macos-latest
     timeout-minutes: 15

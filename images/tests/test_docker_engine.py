@@ -40,7 +40,7 @@ pytestmark = [
     pytest.mark.timeout(0),
     pytest.mark.skipif(
         os.geteuid() != 0 or not all(map(shutil.which, ("mmdebstrap", "docker-buildx"))),
-        reason="requires root, and make cluster-packages compose-packages",
+        reason="requires root, and make compose-packages",
     ),
 ]
 

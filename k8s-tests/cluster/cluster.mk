@@ -39,5 +39,7 @@ cluster-packages: ## Install Debian packages for the cluster and image builds; r
 	@$(CLUSTER) packages
 
 .PHONY: cluster-test
-cluster-test: $(READY) ## Test the cluster tool; as root after cluster-build, also on real clusters
-	@$(RUN) -m pytest -q k8s-tests/cluster/tests $(ARGS)
+cluster-test: export LOCAL_CLUSTER_FROM_SOURCE = 1
+cluster-test: $(READY) cluster-packages ## Test the cluster tool on real clusters, built from source; requires root
+	@$(CLUSTER) build
+	@$(PYTEST) -q k8s-tests/cluster/tests $(ARGS)

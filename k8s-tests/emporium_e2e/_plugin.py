@@ -1,7 +1,7 @@
 """pytest's part in a run: it selects and orders the tests, plans the steps, and gives the verdict.
 
-A test's fixtures say what it needs. `shop` is the shared store, `found` is the result of the
-scenarios on it, and `full` marks a test of `make e2e-full`. Any other test installs its own store.
+A test's fixtures say what it needs. `shop` is the shared store, and `found` is the result of the
+scenarios on it. Any other test installs its own store.
 """
 
 import contextlib
@@ -16,10 +16,10 @@ import pytest
 
 from emporium_e2e import _summary
 from emporium_e2e import session as e2e
-from emporium_e2e._summary import FULL_ONLY, IMPOSSIBLE, NOT_SELECTED, UNFINISHED, Result
+from emporium_e2e._summary import IMPOSSIBLE, LARGER_SUITE, NOT_SELECTED, UNFINISHED, Result
 from emporium_e2e.checker import FAILED, NOT_RUN, PASSED
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster
-from emporium_e2e.settings import Settings
+from emporium_e2e.settings import CI, FULL, RELEASE, SUITES, Settings
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import JobOutcome
 from emporium_tools import signals
@@ -34,6 +34,11 @@ SCENARIO_TEST: Final = "test_scenario["
 def uses(item: pytest.Item, fixture: str) -> bool:
     """Whether a test needs a fixture, directly or through another."""
     return isinstance(item, pytest.Function) and fixture in item.fixturenames
+
+
+def _suite(item: pytest.Item) -> str:
+    """The smallest suite that has this test."""
+    return next((each for each in (RELEASE, CI) if item.get_closest_marker(each)), FULL)
 
 
 def _name(node_id: str) -> str:
@@ -75,7 +80,7 @@ class Run:
         self.steps = Steps()
         self.found = e2e.RunResult(JobOutcome(), {}, [], {}, self.steps)
         self.next_images = False
-        self._quick: tuple[str, ...] = ()  # the scenarios that `--quick` has selected
+        self._of_ci: tuple[str, ...] = ()  # the scenarios, if this is CI's run
         self._planned: list[str] = []  # the scenarios
         self._tests: dict[str, Result] = {}
         self._problems: list[str] = []
@@ -91,12 +96,13 @@ class Run:
     def pytest_collection_modifyitems(
         self, config: pytest.Config, items: list[pytest.Item]
     ) -> None:
-        """Leave out the tests of other sets, and begin with those of the shared store. These depend
-        on the alphabetical order of their files."""
+        """Leave out the tests of larger suites, and begin with those of the shared store. These
+        depend on the alphabetical order of their files."""
         with _refusal():
             self.settings = e2e.read(os.environ)
-        if config.getoption("--quick") and not self.settings.names:
-            self._quick = tuple(filter(None, (_scenario(item.nodeid) for item in items)))
+        if self.settings.suite == CI:
+            marked = (_scenario(item.nodeid) for item in items if _suite(item) == CI)
+            self._of_ci = tuple(filter(None, marked))
         left_out = {item: word for item in items if (word := self._left_out(item))}
         config.hook.pytest_deselected(items=list(left_out))
         for item, word in left_out.items():
@@ -110,8 +116,8 @@ class Run:
 
     @property
     def job_settings(self) -> Settings:
-        """The settings of the scenario job, which `--quick` limits to the selected tests."""
-        return replace(self.settings, names=self.settings.names or self._quick)
+        """The settings of the scenario job, which CI limits to its scenarios."""
+        return replace(self.settings, names=self.settings.names or self._of_ci)
 
     def pytest_deselected(self, items: Sequence[pytest.Item]) -> None:
         """Count the tests that `-m` and `-k` leave out."""
@@ -123,13 +129,13 @@ class Run:
             return self._scenario_left_out(scenario)
         if self.settings.names and not uses(item, "shop"):
             return NOT_SELECTED
-        return FULL_ONLY if uses(item, "full") and not self.settings.full else ""
+        larger = SUITES.index(_suite(item)) > SUITES.index(self.settings.suite)
+        return LARGER_SUITE if larger else ""
 
     def _scenario_left_out(self, name: str) -> str:
-        settings = self.job_settings
-        if name not in e2e.excused_scenarios(settings, kind=""):
+        if name not in e2e.excused_scenarios(self.job_settings, kind=""):
             return ""
-        return NOT_SELECTED if settings.names else FULL_ONLY
+        return NOT_SELECTED if self.settings.names else LARGER_SUITE
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> None:
@@ -229,7 +235,7 @@ class Run:
         if not self._problems and not words & {PASSED, FAILED}:
             self._problems.append("nothing ran")
             session.exitstatus = session.exitstatus or pytest.ExitCode.NO_TESTS_COLLECTED
-        rows = [astuple(each) for each in tests if each.word not in {FULL_ONLY, NOT_SELECTED}]
+        rows = [astuple(each) for each in tests if each.word not in {LARGER_SUITE, NOT_SELECTED}]
         found = replace(self.found, tests=rows)
         problems = e2e.finish(found, self._problems, int(session.exitstatus))
         self._passed = not problems and FAILED not in words

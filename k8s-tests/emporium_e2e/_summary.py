@@ -9,9 +9,9 @@ from emporium_e2e.checker import FAILED, PASSED
 
 IMPOSSIBLE: Final = "could not run"
 UNFINISHED: Final = "without a verdict"
-FULL_ONLY: Final = "left to `make e2e-full`"
+LARGER_SUITE: Final = "left to a larger suite"
 NOT_SELECTED: Final = "not selected"
-WORDS: Final = (PASSED, FAILED, IMPOSSIBLE, UNFINISHED, FULL_ONLY, NOT_SELECTED)
+WORDS: Final = (PASSED, FAILED, IMPOSSIBLE, UNFINISHED, LARGER_SUITE, NOT_SELECTED)
 WIDTH: Final = 100
 MAX_ROWS: Final = 15
 """Of each list. The other lines of a passing run fill the rest of 24."""

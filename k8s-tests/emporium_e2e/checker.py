@@ -27,6 +27,7 @@ from emporium.lab.report.writer import markdown
 from emporium.lab.scenarios import cluster_scenarios, pod_deletion_scenarios, timed_faults
 from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.post_run_checks import CHECKED, OTHERS_FIGURE, WITHOUT_READS
+from emporium_e2e.settings import FULL
 from emporium_tools.errors import ToolError
 
 PASSED, FAILED, NOT_RUN = "passed", "failed", "not run"
@@ -112,7 +113,7 @@ class NotRun:
 def read_not_run(path: Path, known: Iterable[str], kinds: Iterable[str]) -> NotRun:
     """Read and check the file. Raises ToolError for an unknown scenario or kind, and for an empty
     reason."""
-    names, sections = set(known), {*kinds, "ci"}
+    names, sections = set(known), {*kinds, FULL}
     content = tomllib.loads(path.read_text("utf-8"))
     for section, reasons in content.items():
         if section not in sections or not isinstance(reasons, dict):

@@ -14,7 +14,7 @@ from emporium.lab.scenarios import runner
 from emporium_e2e import checker, cluster
 from emporium_e2e.checker import NotRun, ThresholdRow, Verdict
 from emporium_e2e.cluster import OUTPUT, ROOT, Cluster
-from emporium_e2e.settings import CI_REPEATS, FULL_REPEATS, Settings
+from emporium_e2e.settings import CI, FULL, RELEASE, REPEATS, Settings
 from emporium_e2e.settings import read as read_settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import JobOutcome, JobSettings, Shop, print_job_line
@@ -28,9 +28,8 @@ SCENARIOS: Final = {scenario.name: scenario for scenario in _KNOWN}
 NEXT: Final = "next-version"
 UPGRADE, ROLLBACK = "upgrade", "rollback"
 PAGE: Final = "report.md"
-JOB_S: Final = {False: 1200.0, True: 4 * 3600.0}
-"""Deadline of one round: of the set of CI, and of all scenarios."""
-USUAL_REPEATS: Final = {False: CI_REPEATS, True: FULL_REPEATS}
+JOB_S: Final = {CI: 1200.0, FULL: 1200.0, RELEASE: 4 * 3600.0}
+"""Deadline of one round of the suite's scenarios."""
 REPEAT_S: Final = 120.0
 """Added for each further fault of every kind; 60 s were measured on two processors."""
 NOT_FINISHED: Final = "the run has not finished"
@@ -111,7 +110,7 @@ def excused_scenarios(settings: Settings, kind: str) -> dict[str, str]:
     """The scenarios that this run may leave out on this kind of cluster, with their reasons."""
     left_out = not_run()
     if not settings.names:
-        return left_out.of(kind, *([] if settings.full else ["ci"]))
+        return left_out.of(kind, *([] if settings.suite == RELEASE else [FULL]))
     picked = {scenario.name for scenario in runner.choose(settings.names, _KNOWN)}
     return {
         **left_out.of(kind),
@@ -140,8 +139,8 @@ def impossible(settings: Settings, kind: str) -> dict[str, str]:
 
 def job_deadline_s(settings: Settings) -> float:
     """The deadline for all rounds and faults together, in seconds."""
-    further = max(0, settings.repeats - USUAL_REPEATS[settings.full])
-    return (JOB_S[settings.full] + further * REPEAT_S) * settings.rounds
+    further = max(0, settings.repeats - REPEATS[settings.suite])
+    return (JOB_S[settings.suite] + further * REPEAT_S) * settings.rounds
 
 
 def choose_cluster(settings: Settings) -> Cluster:

@@ -3,7 +3,7 @@
 import os
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -11,13 +11,16 @@ from typing import Final
 from emporium_tools.errors import ToolError
 
 PREFIX: Final = "E2E_"
-CI_REPEATS, FULL_REPEATS = 1, 2
+CI, FULL, RELEASE = "ci", "full", "release"
+SUITES: Final = (CI, FULL, RELEASE)
+"""Each includes the tests of the previous suite."""
+REPEATS: Final = {CI: 1, FULL: 1, RELEASE: 2}
 NAMESPACE: Final = "emporium-e2e"
 PURCHASES: Final = 500
 MOST: Final = 100_000
 NAMES: Final = (
     *("CONTEXT", "REGISTRY", "TAG", "NAMESPACE"),
-    *("KEEP", "FULL", "NAMES", "REPEATS", "ROUNDS", "PURCHASES", "MODE"),
+    *("KEEP", "SUITE", "NAMES", "REPEATS", "ROUNDS", "PURCHASES", "MODE"),
     *("HELM", "VALUES", "JOB_ARGS"),
 )
 HELM_TOOLS: Final = {"3": "helm", "4": "helm4"}
@@ -36,10 +39,10 @@ class Settings:
     tag: str = ""
     namespace: str = NAMESPACE
     keep: bool = False  # don't remove the cluster and the store at the end
-    full: bool = False  # every scenario, not only those of CI
-    names: tuple[str, ...] = ()  # chosen scenarios; empty: the set
-    repeats: int = CI_REPEATS  # of each timed fault
-    rounds: int = 1  # of the whole set
+    suite: str = FULL
+    names: tuple[str, ...] = ()  # chosen scenarios; empty: those of the suite
+    repeats: int = REPEATS[FULL]  # of each timed fault
+    rounds: int = 1  # of all chosen scenarios
     purchases: int = PURCHASES  # under load, in each scenario
     mode: str = ""  # in which pods are deleted too; empty: see `modes_of`
     helm: str = ""  # a key of HELM_TOOLS; empty: the cluster type's default
@@ -71,43 +74,38 @@ def read(environ: Mapping[str, str]) -> Settings:
             "E2E_REGISTRY and E2E_TAG apply only to an existing cluster",
             "set E2E_CONTEXT, or unset them to build the images from this checkout",
         )
-    full = _flag(given, "FULL")
+    suite = _choice(given, "SUITE", SUITES) or FULL
     return Settings(
         context=given.get("CONTEXT", ""),
         registry=given.get("REGISTRY", "").rstrip("/"),
         tag=given.get("TAG", ""),
         namespace=_namespace(given.get("NAMESPACE", NAMESPACE)),
-        keep=_flag(given, "KEEP"),
-        full=full,
+        keep=_choice(given, "KEEP", ("0", "1")) == "1",
+        suite=suite,
         names=tuple(given.get("NAMES", "").split()),
-        repeats=_number(given, "REPEATS", FULL_REPEATS if full else CI_REPEATS),
+        repeats=_number(given, "REPEATS", REPEATS[suite]),
         rounds=_number(given, "ROUNDS", 1),
         purchases=_number(given, "PURCHASES", PURCHASES),
-        mode=_mode(given.get("MODE", "")),
-        helm=_helm(given.get("HELM", "")),
+        mode=_choice(given, "MODE", MODES),
+        helm=_choice(given, "HELM", HELM_TOOLS),
         values=_values(given.get("VALUES", "")),
         job_args=_job_args(given.get("JOB_ARGS", "")),
     )
 
 
 def modes_of(settings: Settings) -> tuple[str, ...]:
-    """The modes in which the deletion scenarios are repeated: the given one, else all for the full
-    set."""
+    """The modes in which the deletion scenarios are repeated: the given one, else all before a
+    release."""
     if settings.mode:
         return (settings.mode,)
-    return MODES if settings.full else ()
+    return MODES if settings.suite == RELEASE else ()
 
 
-def _mode(name: str) -> str:
-    if name not in ("", *MODES):
-        raise ToolError(f"{PREFIX}MODE={name}", f"allowed: {', '.join(MODES)}")
-    return name
-
-
-def _helm(version: str) -> str:
-    if version not in ("", *HELM_TOOLS):
-        raise ToolError(f"{PREFIX}HELM={version}", f"allowed: {', '.join(HELM_TOOLS)}")
-    return version
+def _choice(given: Mapping[str, str], name: str, allowed: Collection[str]) -> str:
+    value = given.get(name, "")
+    if value not in ("", *allowed):
+        raise ToolError(f"{PREFIX}{name}={value}", f"allowed: {', '.join(allowed)}")
+    return value
 
 
 def _values(names: str) -> tuple[Path, ...]:
@@ -126,13 +124,6 @@ def _job_args(text: str) -> tuple[str, ...]:
         return tuple(shlex.split(text))
     except ValueError as error:
         raise ToolError(f"{PREFIX}JOB_ARGS={text}: {error}", "use shell quoting") from error
-
-
-def _flag(given: Mapping[str, str], name: str) -> bool:
-    value = given.get(name, "0")
-    if value not in {"0", "1"}:
-        raise ToolError(f"{PREFIX}{name}={value}", "allowed: 0, 1")
-    return value == "1"
 
 
 def _number(given: Mapping[str, str], name: str, usual: int) -> int:

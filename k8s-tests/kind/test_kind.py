@@ -89,4 +89,4 @@ def test_kind_up(shell):
 
 def test_quick_e2e(shell):
     """It creates a kind cluster with three workers."""
-    assert "cluster type: kind" in shell("make e2e QUICK=1")
+    assert "cluster type: kind" in shell("make e2e SUITE=ci")

@@ -31,13 +31,6 @@ from tests.support.processes.s3_server import DEFAULT, available
 RUN = pytest.StashKey[Run]()
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add `--quick`."""
-    parser.addoption(
-        "--quick", action="store_true", help="omit the rollback and the deselected scenarios"
-    )
-
-
 def pytest_configure(config: pytest.Config) -> None:
     """Add the plugin."""
     config.stash[RUN] = Run()
@@ -107,11 +100,6 @@ def _own_stores(cluster: Cluster, steps: Steps, releases: tuple[str, ...]) -> It
         for release in releases if cluster.kind != CONTEXT else ():
             pool.submit(build_release_images, release)
         yield
-
-
-@pytest.fixture
-def full() -> None:
-    """Marks a test that only `make e2e-full` runs."""
 
 
 @pytest.fixture

@@ -57,7 +57,7 @@ def test_the_secret_survives_repeated_applies(empty: Shop, steps: Steps) -> None
         assert len(empty.orders()) == 2
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_released_secret_is_kept_and_rotated(empty: Shop) -> None:
     """The chart of 0.1.1 rendered the Secret itself."""
     released = checkout("b93e8d8") / "charts" / "emporium"

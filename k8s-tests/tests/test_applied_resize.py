@@ -11,7 +11,7 @@ from emporium_e2e.workload import READY_S, STORE, Shop
 FIVE = "--set=catalog.replicas=5,order.replicas=5"
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_groups_resize_without_lookup(empty: Shop, steps: Steps) -> None:
     """No request fails from three to five to three, or when the leaders' pods are then deleted."""
     shop = RenderedShop(empty.cluster, empty.namespace, empty.output.name)

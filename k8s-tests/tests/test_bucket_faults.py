@@ -49,7 +49,7 @@ def set_key(shop: Shop, key: str) -> None:
     shop.kubectl.text("patch", "secret", SECRET, "--patch", patch)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 @pytest.mark.parametrize("bucket", ["minio"], indirect=True)
 def test_rollouts(empty: Shop, bucket: Bucket, steps: Steps) -> None:
     """Each fault fails the test, and a rollout stalls only to keep working archivers."""

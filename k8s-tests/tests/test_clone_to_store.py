@@ -17,7 +17,7 @@ from emporium_e2e.workload import CHART, GONE_S, OURS, READY_S, RELEASE, STORE, 
 from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
 
-pytestmark = pytest.mark.usefixtures("full")
+pytestmark = pytest.mark.release
 Install = Callable[..., None]
 
 

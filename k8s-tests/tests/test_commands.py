@@ -86,7 +86,6 @@ def order_pods(store: Shop) -> set[str]:
     return store.pod_uids("app.kubernetes.io/component=order")
 
 
-@pytest.mark.acceptance
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
     load, install = block_with(LOAD_IMAGES).splitlines()
@@ -138,7 +137,7 @@ def test_the_test_job_passes_on_the_readmes_store(
         assert "status 0" not in again
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_the_readmes_design_passes_the_test_job(terminal: Terminal, store: Shop) -> None:
     """The commands install a design in a namespace of its own."""
     commands = block_with("-f charts/emporium/values-")

@@ -205,7 +205,7 @@ def test_apply_sell_and_destroy(
             orders = store.orders()
             assert len(set(numbers)) == len(orders) == 10
 
-        if settings.full:
+        if settings.suite == "release":
             with steps.step("terraform destroy with keep_data=true, and apply again"):
                 terraform.run("destroy", KEEP)
                 assert not store.kubectl.items("services,pods")
@@ -255,7 +255,7 @@ def user_values(shop: Shop) -> dict[str, Any]:
     return shop.helm.values(shop.helm.revision()) | {"image": None, "upgrade": None}
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_adoption(store: Shop, terraform: Terraform, steps: Steps) -> None:
     """A released installation keeps its objects, values and data, and no apply deletes data."""
     with store.evidence_of_failure():
@@ -301,7 +301,7 @@ def test_adoption(store: Shop, terraform: Terraform, steps: Steps) -> None:
         assert store.kubectl.find("storageclass", store.namespace)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_destroy_after_a_failed_installation(store: Shop, terraform: Terraform) -> None:
     """A release that never reached the state is removed too, and a stuck load balancer stops the
     destroy before any data is deleted."""

@@ -10,7 +10,7 @@ from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.workload import Shop
 
-pytestmark = pytest.mark.usefixtures("full")
+pytestmark = pytest.mark.release
 ROLES = ("cache", "catalog", "order")
 
 

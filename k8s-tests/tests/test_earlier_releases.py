@@ -23,6 +23,7 @@ from emporium_e2e.client import ASK_S, wait_until
 from emporium_e2e.cluster import CONTEXT, NEWEST_RELEASE, Cluster, build_release_images
 from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
+from emporium_e2e.settings import CI
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, STORE_SELECTOR, Shop
 from emporium_tools.errors import ToolError
@@ -165,15 +166,12 @@ def upgrade_with_open_holds(release: str, store: Shop, steps: Steps, *, roll_bac
         assert replica_status(store, "incarnation") == incarnations
 
 
-@pytest.mark.acceptance
+@pytest.mark.ci
 @pytest.mark.parametrize("release", [NEWEST_RELEASE])
-def test_rolling_upgrade_and_rollback(
-    release: str, cluster: Cluster, steps: Steps, pytestconfig: pytest.Config
-) -> None:
+def test_rolling_upgrade_and_rollback(release: str, cluster: Cluster, steps: Steps) -> None:
     """No purchase fails, the history is linearizable, and every replica keeps its journal."""
     with installed(release, cluster, steps) as store:
-        roll_back = not pytestconfig.getoption("--quick")
-        upgrade_with_open_holds(release, store, steps, roll_back=roll_back)
+        upgrade_with_open_holds(release, store, steps, roll_back=cluster.settings.suite != CI)
         logs = (store.output / "logs").glob(f"{FIRST_REPLACED}-*.log")
         assert sum("id=2" in log.read_text("utf-8") for log in logs) > 1  # old and new pod
         with store.evidence_of_failure():
@@ -240,7 +238,7 @@ def start_unchecked_rollout(shop: Shop) -> None:
     shop.wait_ready(*replaced)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 @pytest.mark.parametrize("release", [FULL_STOP])
 def test_full_stop_upgrade(release: str, cluster: Cluster, steps: Steps) -> None:
     """Orders, stock and idempotency keys survive, even after an attempted rolling upgrade."""

@@ -17,7 +17,7 @@ from emporium_e2e.workload import CHART, INSTALL_S, Shop
 from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
 
-pytestmark = pytest.mark.usefixtures("full")
+pytestmark = pytest.mark.release
 
 ONE_CATALOG = [9, 11, 13, 21, 22, 24, 31]
 DESIGNS = {

@@ -44,7 +44,7 @@ def expect_accepted(shop: Shop, token: str, number: int) -> None:
 def test_a_hold_is_confirmed_with_the_sell_token(
     empty: Shop, settings: Settings, steps: Steps
 ) -> None:
-    """Both leaders are deleted during the hold. The full set also rotates the sell token."""
+    """Both leaders are deleted during the hold. The release suite also rotates a token."""
     with steps.step("install the shop edition"):
         empty.install("--set=edition=shop", "--set-literal=items=")
     empty.smoke()
@@ -60,7 +60,7 @@ def test_a_hold_is_confirmed_with_the_sell_token(
         assert isinstance(held, Order), held
         for leader in LEADING:
             empty.kubectl.text("delete", "pod", f"{STORE}-{leader}", deadline_s=NODE_S)
-        if settings.full:
+        if settings.suite == "release":
             with steps.step("rotate the sell token"):
                 for rotation in ("prepare", "switch", "none"):
                     values = f"secrets.sellTokenGeneration=2,secrets.tokenRotation={rotation}"

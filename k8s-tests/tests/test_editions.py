@@ -1,6 +1,6 @@
 """The chart's examples for stocks and toys, each with its own replication mode and Helm version.
 
-The full set repeats the deletion scenarios in each mode.
+The release suite repeats the deletion scenarios in each mode.
 """
 
 import shutil

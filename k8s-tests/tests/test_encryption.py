@@ -204,7 +204,6 @@ def expect_stalled_skip(site: Site, revision: int) -> None:
         site.shop.helm.rollback(wait_s=ROLL_S)
 
 
-@pytest.mark.acceptance
 def test_a_store_with_tls_exposes_no_secret(site: Site) -> None:
     """It is installed with the plain ports closed, and with no more pods than the test needs."""
     site.install(f"{TLS},{CLOSED},{HTTPS_PORT},frontend.replicas=1,cache.mode=frontend")
@@ -215,7 +214,7 @@ def test_a_store_with_tls_exposes_no_secret(site: Site) -> None:
         expect_changes_without_a_restart(site)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_store_moves_to_tls_under_load(site: Site) -> None:
     """The capture that finds every secret before the move finds none after it."""
     site.install(HTTPS_PORT)
@@ -237,7 +236,7 @@ def test_a_store_moves_to_tls_under_load(site: Site) -> None:
         expect_changes_without_a_restart(site)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_sync_jobs_resize_a_group_with_closed_plain_ports(site: Site) -> None:
     """Only HTTPS can carry their changes of the voters."""
     shop = RenderedShop(site.shop.cluster, site.shop.namespace, site.shop.output.name)
@@ -253,7 +252,7 @@ def test_sync_jobs_resize_a_group_with_closed_plain_ports(site: Site) -> None:
         expect_closed_plain_ports(site)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_store_can_go_back_from_tls(site: Site) -> None:
     """It also sells during rollbacks that skip steps."""
     shop = site.shop

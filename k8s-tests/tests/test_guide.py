@@ -64,7 +64,7 @@ def blocks_under(heading: str) -> list[str]:
     return [text for _, text in blocks(section)]
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_the_real_sale_follows_the_first_installation(
     bucket: Bucket, stores: list[Shop], shell: Shell, checkout: Path, steps: Steps
 ) -> None:

@@ -7,7 +7,7 @@ import pytest
 from emporium_e2e.workload import SELECTOR, Shop
 from emporium_tools.errors import ToolError
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.ci
 
 
 def test_every_pod_is_ready(shop: Shop) -> None:

@@ -18,7 +18,7 @@ SMALL = (
     "--set=catalog.persistence.enabled=true,order.persistence.enabled=true,private=true",
 )
 
-pytestmark = [pytest.mark.usefixtures("full"), pytest.mark.parametrize("major", ["3", "4"])]
+pytestmark = [pytest.mark.release, pytest.mark.parametrize("major", ["3", "4"])]
 
 
 def secret(shop: Shop) -> tuple[str, dict[str, str]]:

@@ -193,7 +193,7 @@ def test_orders_survive_the_loss_of_the_namespace(
             expect_verified(empty, tmp_path / "pulled")
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_graceful_deletion_archives_every_order(empty: Shop, bucket: Bucket) -> None:
     """Kubernetes stops the archivers together with the store."""
     install(empty, bucket)

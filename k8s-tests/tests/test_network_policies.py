@@ -92,7 +92,7 @@ def unrelated_address(shop: Shop) -> Iterator[str]:
 
 
 @pytest.mark.usefixtures("unrelated_address")
-@pytest.mark.acceptance
+@pytest.mark.ci
 def test_an_unrelated_pod_reaches_only_the_public_port(shop: Shop) -> None:
     """The frontends' other ports are closed, as is every port of the cache and the replicas."""
     targets = {"service": (f"{STORE}-frontend", FRONTEND_PORT)}

@@ -7,7 +7,7 @@ from emporium_e2e.client import ASK_S
 from emporium_e2e.workload import FRONTEND_PORT, STORE
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_only_token_holders_reach_a_private_shop(empty):
     """The commands find their tokens in the release."""
     empty.install(

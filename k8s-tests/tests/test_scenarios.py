@@ -7,7 +7,7 @@ from emporium_e2e.rights import MATRIX, rights_of
 from emporium_e2e.session import SCENARIOS, RunResult
 from emporium_e2e.workload import Shop
 
-MARKS = dict.fromkeys(("graceful-deletion", "forced-deletion"), pytest.mark.acceptance)
+MARKS = dict.fromkeys(("graceful-deletion", "forced-deletion"), pytest.mark.ci)
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ def test_scenario(found: RunResult, name: str) -> None:
     assert verdict.word == checker.PASSED, verdict.why
 
 
-@pytest.mark.acceptance
+@pytest.mark.ci
 def test_the_exit_code_matches_the_verdicts(found: RunResult) -> None:
     """The job ended by itself, and its exit code is 0 only when no scenario failed."""
     assert found.outcome.trouble == ""
@@ -31,7 +31,7 @@ def test_the_exit_code_matches_the_verdicts(found: RunResult) -> None:
 
 
 @pytest.mark.parametrize("role", [role for role in MATRIX if role != "backup"])
-@pytest.mark.acceptance
+@pytest.mark.ci
 def test_each_account_has_only_the_needed_rights(found: RunResult, shop: Shop, role: str) -> None:
     """The scenario job's may get, list and delete pods, read their logs and scale this release; the
     others have no rights. The restore drill looks at that of the backups."""

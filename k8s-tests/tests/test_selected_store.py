@@ -4,13 +4,10 @@ store."""
 import json
 from pathlib import Path
 
-import pytest
-
 from emporium_e2e.client import wait_until
 from emporium_e2e.workload import READY_S, Shop
 
 
-@pytest.mark.acceptance
 def test_status_switchover_and_import_need_only_the_namespace(shop: Shop, tmp_path: Path) -> None:
     """The usual leader returns at the end."""
 

@@ -12,7 +12,6 @@ OUTAGE_S = 35
 """Longer than the readiness probes tolerate."""
 
 
-@pytest.mark.acceptance
 @pytest.mark.usefixtures("found")
 def test_reads_continue_without_order_pods(shop, steps):
     """Orders get the store's 503."""

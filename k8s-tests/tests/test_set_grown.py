@@ -38,7 +38,7 @@ def grow(shop: Shop) -> None:
     assert budget["status"]["disruptionsAllowed"] == 1
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_set_of_five_rolls_out(shop: Shop, found: RunResult) -> None:
     """The catalog goes from three voters to five and back, and every request of the customers is
     answered."""

@@ -24,7 +24,7 @@ def emporium(*words: object) -> None:
     assert cli.main([str(word) for word in words]) == 0
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_backup_of_the_cronjob_is_restored(
     shop: Shop,
     found: RunResult,

@@ -48,7 +48,7 @@ def sells(shop: Shop) -> bool:
         return isinstance(store.buy(LOAD_ITEMS[0]), Recorded)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult) -> None:
     """With a missing image the other two replicas go on selling, also after a stall. After the
     rollback all pods are ready."""

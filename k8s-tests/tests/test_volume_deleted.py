@@ -34,7 +34,7 @@ def kubectl_of(shop: Shop, path: Path) -> str:
     return str(path)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_deleted_volume_is_filled_again(shop: Shop, tmp_path: Path) -> None:
     """A backup of each group loses its claim and its pod while customers buy. It fetches all sales
     and is a voter again, and every customer has the right orders."""

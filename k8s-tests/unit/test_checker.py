@@ -290,8 +290,8 @@ def test_a_run_without_scenarios_hasnt_passed() -> None:
     ("text", "why"),
     [
         ("[lab]\ngraceful-deletion = 'x'", r"\[lab\]\n  allowed: ci, context, kind, own"),
-        ("[ci]\nunknown = 'x'", "'unknown'"),
-        ("[ci]\ngraceful-deletion = ' '", "graceful-deletion.*ci"),
+        ("[full]\nunknown = 'x'", "'unknown'"),
+        ("[full]\ngraceful-deletion = ' '", "graceful-deletion.*full"),
         ("ci = 1", "allowed"),
     ],
 )

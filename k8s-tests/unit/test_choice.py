@@ -8,7 +8,7 @@ import pytest
 from emporium.lab.cluster import fault_injection
 from emporium_e2e import client, cluster, session, settings
 from emporium_e2e.cluster import CONTEXT, KIND, OWN, Machine
-from emporium_e2e.settings import Settings
+from emporium_e2e.settings import RELEASE, Settings
 from emporium_e2e.steps import Steps
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
@@ -172,10 +172,10 @@ def test_every_setting_has_a_variable() -> None:
     )
 
 
-def test_the_full_set_repeats_each_fault_twice() -> None:
+def test_the_release_suite_repeats_each_fault_twice() -> None:
     """Another number may be given."""
-    assert settings.read({"E2E_FULL": "1"}).repeats == 2
-    assert settings.read({"E2E_FULL": "1", "E2E_REPEATS": "20"}).repeats == 20
+    assert settings.read({"E2E_SUITE": "release"}).repeats == 2
+    assert settings.read({"E2E_SUITE": "release", "E2E_REPEATS": "20"}).repeats == 20
 
 
 @pytest.mark.parametrize(
@@ -183,6 +183,7 @@ def test_the_full_set_repeats_each_fault_twice() -> None:
     [
         ("E2E_KEPP", "1", r"E2E_KEPP\n.*E2E_CONTEXT"),
         ("E2E_KEEP", "yes", "E2E_KEEP=yes\n.*0, 1"),
+        ("E2E_SUITE", "quick", "ci, full, release"),
         ("E2E_MODE", "paxos", "leader, raft"),
         ("E2E_HELM", "2", "E2E_HELM=2\n.*3, 4"),
         ("E2E_VALUES", "absent.yaml", "E2E_VALUES.*absent.yaml"),
@@ -208,20 +209,20 @@ def test_a_wrong_setting_is_refused_with_the_allowed_values(
 # --- which scenarios ---
 
 
-def test_ci_runs_pod_volume_and_node_faults() -> None:
+def test_the_default_has_pod_volume_and_node_faults() -> None:
     """This holds on the project's own cluster, which leaves no other out."""
     names = session.scenarios_of(Settings(), OWN)
     numbers = [session.SCENARIOS[name].number for name in names]
     assert numbers == [*range(1, 9), 14, 19, *range(21, 27)]
 
 
-def test_the_full_set_is_all() -> None:
+def test_the_release_suite_has_all() -> None:
     """This holds on the project's own cluster."""
-    assert session.scenarios_of(Settings(full=True), OWN) == list(session.SCENARIOS)
+    assert session.scenarios_of(Settings(suite=RELEASE), OWN) == list(session.SCENARIOS)
 
 
 def test_names_choose_from_all() -> None:
-    """They may include scenarios that CI leaves out, and not those that the cluster can't run."""
+    """They may include scenarios of the release suite, and not those that the cluster can't run."""
     chosen = Settings(names=("21", "node-crashed"))
     assert session.scenarios_of(chosen, OWN) == ["graceful-deletion", "node-crashed"]
     assert session.scenarios_of(chosen, KIND) == ["graceful-deletion"]
@@ -243,15 +244,15 @@ def test_a_chosen_scenario_that_is_impossible_has_a_reason() -> None:
 
 
 def test_the_deadline_grows_with_the_faults() -> None:
-    """The set of CI has 20 minutes; more faults and rounds have more."""
+    """The default scenarios have 20 minutes; more faults and rounds have more."""
     ci = session.job_deadline_s(Settings())
     assert ci == 20 * 60
     assert session.job_deadline_s(Settings(repeats=1)) == ci
     assert session.job_deadline_s(Settings(rounds=3)) == 3 * ci
     assert session.job_deadline_s(Settings(repeats=20)) >= ci + 17 * 60
-    full = session.job_deadline_s(Settings(full=True, repeats=2))
+    full = session.job_deadline_s(Settings(suite=RELEASE, repeats=2))
     assert full == 4 * 3600
-    assert session.job_deadline_s(Settings(full=True, repeats=40)) > full
+    assert session.job_deadline_s(Settings(suite=RELEASE, repeats=40)) > full
 
 
 @pytest.mark.parametrize(
@@ -275,8 +276,8 @@ def test_only_a_healthy_cluster_counts_as_running(
 def test_the_modes_depend_only_on_the_settings() -> None:
     """One commit gets the same tests every day."""
     assert settings.modes_of(Settings()) == ()
-    assert settings.modes_of(Settings(full=True)) == settings.MODES
-    assert settings.modes_of(Settings(mode="raft", full=True)) == ("raft",)
+    assert settings.modes_of(Settings(suite=RELEASE)) == settings.MODES
+    assert settings.modes_of(Settings(mode="raft", suite=RELEASE)) == ("raft",)
 
 
 def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -287,9 +288,8 @@ def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.M
         wait()
 
 
-@pytest.mark.parametrize("target", ["e2e", "e2e-full"])
-def test_a_run_does_not_depend_on_the_tests_of_the_local_cluster(target: str) -> None:
+def test_a_run_does_not_depend_on_the_tests_of_the_local_cluster() -> None:
     """They require Linux, whereas kind and an existing cluster also work on macOS."""
-    commands = run(["make", "--dry-run", target], cluster.ASK_S, cwd=cluster.ROOT).decode()
+    commands = run(["make", "--dry-run", "e2e"], cluster.ASK_S, cwd=cluster.ROOT).decode()
     assert "k8s-tests/tests" in commands
     assert "cluster/tests" not in commands

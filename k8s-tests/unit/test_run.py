@@ -32,7 +32,7 @@ def test_own(prepared):
 def test_rolling_upgrade_and_rollback(cluster, release):
     pass
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_large(empty):
     pass
 """
@@ -137,7 +137,7 @@ class Fake:
         (tests / "test_a.py").write_text(OWN_STORES.format(**parts))
         (tests / "test_install.py").write_text(SHARED_STORE)
         (tests / "test_uninstall.py").write_text(AFTER_THE_SCENARIOS)
-        (self.folder / "pytest.ini").write_text("[pytest]\nmarkers = acceptance\n")
+        (self.folder / "pytest.ini").write_text("[pytest]\nmarkers = ci\n  release\n")
         options = ["-sq", "-ra", "--import-mode=importlib", "--assert=plain", "--tb=line"]
         options += [
             "--disable-plugin-autoload",
@@ -175,10 +175,10 @@ def test_the_scenarios_come_first_and_are_not_disturbed(fake: Fake) -> None:
     ("settings", "words"),
     [
         ({}, PASSING),
-        ({"E2E_FULL": "1", "E2E_ROUNDS": "2"}, PASSING),
+        ({"E2E_SUITE": "release", "E2E_ROUNDS": "2"}, PASSING),
         ({"E2E_NAMES": "3 21"}, PASSING),
         ({"E2E_KEEP": "1"}, PASSING),
-        ({}, ("--quick", "-k", "graceful or test_own")),
+        ({"E2E_SUITE": "ci"}, PASSING),
         ({}, ("-k", "test_own")),
     ],
 )
@@ -197,9 +197,17 @@ def test_the_steps_count_up_to_their_total(fake: Fake, settings, words) -> None:
 def test_a_passing_run_only_counts_the_tests_of_other_sets(fake: Fake) -> None:
     """None of them is named, or reported as skipped."""
     ended = fake.run()
-    assert f"Scenarios: 16 passed, 16 {_summary.FULL_ONLY}\n" in ended.screen
-    assert f"Tests: 4 passed, 1 {_summary.FULL_ONLY}, " in ended.screen
+    assert f"Scenarios: 16 passed, 16 {_summary.LARGER_SUITE}\n" in ended.screen
+    assert f"Tests: 4 passed, 1 {_summary.LARGER_SUITE}, " in ended.screen
     assert not re.search("test_large|skipped|could not", ended.output, re.IGNORECASE)
+
+
+def test_ci_runs_only_the_marked_scenarios(fake: Fake) -> None:
+    """The other tests need the marker too."""
+    fake.patch.setenv("E2E_SUITE", "ci")
+    ended = fake.run()
+    assert re.findall(r"fake play (.*)", ended.output) == ["graceful-deletion", "forced-deletion"]
+    assert f"Tests: 5 {_summary.LARGER_SUITE}" in ended.screen
 
 
 def test_names_leave_out_the_tests_with_their_own_stores(fake: Fake) -> None:

@@ -17,7 +17,9 @@ from emporium.core.ops import descriptors
 from emporium.testing.plugin import emporium_store  # noqa: F401
 
 TESTS = Path(__file__).parent
-MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
+MARK_OF_FOLDER = {"integration": "local", "browser": "local", "simulation": "simulation"}
+NEED_TOOLS = ("browser", "chart")
+"""`make test` needs only Python, so these directories belong to the full suite."""
 
 LONGEST = (
     *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
@@ -25,9 +27,6 @@ LONGEST = (
     *("test_real_store.py", "test_modes.py", "test_token_rotation.py"),
 )
 """Integration files that would keep one worker busy after the others have finished."""
-
-collect_ignore = ["browser"]
-"""`make test-page` installs their driver and names the directory, which overrides this list."""
 
 descriptors.raise_limit()  # macOS starts with 256 open files, and some tests open more sockets
 
@@ -59,7 +58,7 @@ if _BYPASSED != "*":
     _BYPASSED = f"localhost,127.0.0.1,127.0.0.0/8,::1,{_BYPASSED}".rstrip(",")
 os.environ.update(no_proxy=_BYPASSED, NO_PROXY=_BYPASSED, NETRC=os.devnull)
 os.environ.pop("EMPORIUM_STORE_DIR", None)  # also for the fixtures that outlive a test
-for _name in "MAKEFLAGS", "ARGS":  # `make test ARGS=-x` must not reach the tests' own calls of make
+for _name in "MAKEFLAGS", "ARGS", "TESTS":  # they must not reach the tests' own calls of make
     os.environ.pop(_name, None)
 
 # Under nohup the tests' processes would inherit an ignored SIGHUP. A handler is not inherited.
@@ -138,6 +137,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         for folder, mark in MARK_OF_FOLDER.items():
             if item.path.is_relative_to(TESTS / folder):
                 item.add_marker(mark)
+        needs_tools = any(item.path.is_relative_to(TESTS / folder) for folder in NEED_TOOLS)
+        if needs_tools and not item.get_closest_marker("ci"):
+            item.add_marker("full")
     if config.getoption("--reverse"):
         files = groupby(items, lambda item: item.path)
         items[:] = [item for _, tests in files for item in reversed(list(tests))]

@@ -31,7 +31,7 @@ from emporium_tools.errors import ToolError
 READY = sys.platform == "linux" and os.geteuid() == 0 and build.is_installed()
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
-    pytest.mark.long,
+    pytest.mark.release,
 ]
 PODS = "/api/v1/namespaces/kube-system/pods"
 BACK_S = 60.0

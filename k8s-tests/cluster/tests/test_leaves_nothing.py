@@ -23,7 +23,7 @@ END_S = 60.0
 READY = sys.platform == "linux" and os.geteuid() == 0 and build.is_installed()
 pytestmark = [
     pytest.mark.skipif(not READY, reason="needs root and a built cluster (make cluster-build)"),
-    pytest.mark.long,
+    pytest.mark.release,
 ]
 
 

@@ -17,7 +17,7 @@ from emporium_e2e.customers import backend
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import CHART, FRONTEND_PORT, STORE, Shop
 
-pytestmark = pytest.mark.usefixtures("full")
+pytestmark = pytest.mark.release
 ITEM = "ticket"
 SHOP = {"edition": "shop", "items": f"item,price,stock\n{ITEM},45,1000000\n"}
 

@@ -179,7 +179,7 @@ def uninstall(site: Site) -> None:
     assert secrets() == {"company"}
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_store_sells_while_its_certificates_and_ca_are_replaced(
     fabric: Fabric, empty: Shop, steps: Steps, tmp_path: Path
 ) -> None:

@@ -32,7 +32,7 @@ def expect_working_queries(server, shop):
     assert any("emporium_request_seconds" in each for each in answered)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_alerts_follow_the_store(fabric, bucket, empty, steps):
     """A new store with an archive raises no alert, and a lost majority raises the right ones."""
     shop, host = empty, urlsplit(bucket.server.endpoint).hostname  # Prometheus runs there too

@@ -26,7 +26,7 @@ def replace(shop, *selection):
     wait_until(f"{names} are ready", READY_S, lambda: names <= shop.ready_pods())
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_site_survives_outages_and_a_bad_rollout(fabric, empty, steps):
     """No read fails, and an order fails only with the store's own 503."""
     shop = empty

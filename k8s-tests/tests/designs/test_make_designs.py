@@ -15,7 +15,7 @@ from emporium_e2e.steps import report
 from emporium_e2e.workload import Shop
 from emporium_tools.programs import started
 
-pytestmark = [pytest.mark.usefixtures("full"), pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.release, pytest.mark.timeout(1800)]
 MakeDesigns = Callable[..., int]
 
 

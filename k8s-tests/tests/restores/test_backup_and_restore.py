@@ -45,7 +45,7 @@ def interrupt_restore(shop: Shop, backup: Path, scratch: Path) -> None:
     assert restore.returncode == 130
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_backup_replaces_newer_orders(empty: Shop, bucket: Bucket, tmp_path: Path) -> None:
     """The restore counts them first, survives an interrupt, and leaves a store that sells although
     the archive has those orders."""
@@ -94,7 +94,7 @@ def halted_replicas(shop: Shop) -> int:
     return len(set(re.findall(r"(\w+-\d) has halted: " + UNFINISHED_REASON, output)))
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_rollback_during_a_restore_starts_nothing(
     empty: Shop, bucket: Bucket, tmp_path: Path
 ) -> None:
@@ -129,7 +129,7 @@ def test_a_rollback_during_a_restore_starts_nothing(
         buy(empty, 1)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_the_archive_takes_the_backups_and_is_not_dropped(empty: Shop, bucket: Bucket) -> None:
     """Neither needs a value of its own."""
     access = [each for each in bucket.grant(empty.kubectl) if each.startswith("--set=archive.")]
@@ -147,7 +147,7 @@ def test_the_archive_takes_the_backups_and_is_not_dropped(empty: Shop, bucket: B
         assert "acknowledge.noArchive" in rejected.value.output
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> None:
     """The sole catalog is replaced already, but no order is lost."""
     older, before = tmp_path / "older.backup", tmp_path / "before.backup"
@@ -166,7 +166,7 @@ def test_an_interrupted_restore_is_abandoned(empty: Shop, tmp_path: Path) -> Non
         empty.operate("buy", "4:1")
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_store_that_cannot_start_is_saved_and_restored(empty: Shop, tmp_path: Path) -> None:
     """Its replicas crash, because their mode was changed. That takes a restore."""
     backup = tmp_path / "shop.backup"

@@ -44,7 +44,7 @@ def was_refused(shop: Shop) -> bool:
     return any(each["restartCount"] for each in statuses)
 
 
-@pytest.mark.usefixtures("full")
+@pytest.mark.release
 def test_a_second_release_never_sells_beside_the_first(
     empty: Shop, bucket: Bucket, cluster: Cluster, steps: Steps
 ) -> None:

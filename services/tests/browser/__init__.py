@@ -1,1 +1,1 @@
-"""The page in a real browser, over a store of real processes: `make test-page`."""
+"""The page in a real browser, over a store of real processes. Screenshots go to output/page/."""

@@ -1,6 +1,7 @@
 """One Chromium for all tests of the page."""
 
 import importlib
+import sys
 from collections.abc import Iterator
 
 import pytest
@@ -8,11 +9,13 @@ import pytest
 from tests.browser.browsing import CHROMIUM, Browser
 from tests.browser.running_store import RunningStore, running_store
 from tests.support.fakes.fake_ui import FakeFrontend, serve
+from tests.support.tools import installed
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """Chromium without a window. `make test-page` installs what drives it."""
+    """Headless Chromium. Its driver occupies the event loop, so it ends with this package."""
+    sys.path.append(str(installed("page")))
     sync_api = importlib.import_module("playwright.sync_api")
     assert CHROMIUM, "there is no chromium on the PATH"
     with sync_api.sync_playwright() as driver:

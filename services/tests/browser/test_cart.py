@@ -55,7 +55,6 @@ def freeze_items(page: Any) -> None:
     reaches(page, "#progress", "error")
 
 
-@pytest.mark.acceptance
 def test_a_cart_is_held_confirmed_and_cancelled(browser: Browser, store: RunningStore) -> None:
     """By keyboard, with every state shown in the shop, My orders and the ledger."""
     with shopping(browser, store, "life", title=MARKUP) as page:

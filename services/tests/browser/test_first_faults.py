@@ -58,7 +58,6 @@ FAULTS: dict[str, tuple[Callable[..., None], str, str, str]] = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fault", FAULTS)
 def test_its_test_fails(browser: Browser, fault: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """With the fault, in one file of the page."""

@@ -4,8 +4,6 @@ import contextlib
 import http.client
 from typing import Any
 
-import pytest
-
 from emporium.roles.frontend.monitor.sales_record import SHORTEST_GAP_MS
 from tests.browser import browsing
 from tests.browser.browsing import (
@@ -100,7 +98,6 @@ def test_a_scenario_is_played(browser: Browser, store: RunningStore) -> None:
         browsing.picture(page, "scenario")
 
 
-@pytest.mark.acceptance
 def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> None:
     """From the top of the page: the skip link, the tab, the fields, the first button."""
     before = store.orders()
@@ -116,7 +113,6 @@ def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> 
         assert is_focused(page, BUY)
 
 
-@pytest.mark.acceptance
 def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStore) -> None:
     """By keyboard: another one leads, the map strikes the old one out, the timeline marks it.
     The timeline and the latency chart show the pause."""

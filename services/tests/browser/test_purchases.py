@@ -3,8 +3,6 @@
 import json
 from typing import Any
 
-import pytest
-
 from tests.browser import browsing
 from tests.browser.browsing import (
     BUY,
@@ -20,7 +18,6 @@ from tests.support.fakes.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 
-@pytest.mark.acceptance
 def test_a_lost_answer_is_asked_again_under_the_same_key(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:
@@ -181,7 +178,6 @@ def test_a_browser_that_stores_nothing_buys_once(
     assert len(fake.store.sales) == 1
 
 
-@pytest.mark.acceptance
 def test_a_foreign_link_buys_nothing(browser: Browser, fake: FakeFrontend, address: str) -> None:
     """Purchases in the fragment of a link that this page didn't write are only looked up."""
     key = "0123456789abcdef" * 2

@@ -52,7 +52,6 @@ def inspect(page, name, shows):
     assert page.evaluate(TOO_WIDE) + violations(page) == []
 
 
-@pytest.mark.acceptance
 def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
     """The buyer ends with one confirmed order, and the first payment page is closed."""
     url, cluster = demo

@@ -92,7 +92,6 @@ def crowded(shop):
     assert all(session_of(shop, each.result()) for each in buyers)
 
 
-@pytest.mark.acceptance
 def test_everybody_shares_one_page(shop):
     """No query, cookie or header makes a new cache entry, and no order enters the cache."""
     cookies = visit(shop.url + "/cart", CART).history[-1].cookies
@@ -113,7 +112,6 @@ def test_everybody_shares_one_page(shop):
         assert "HIT" in statuses and statuses <= {"HIT", "EXPIRED"}
 
 
-@pytest.mark.acceptance
 def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
     """The count is exact, and ignores the visitor's X-Forwarded-For."""
 
@@ -150,7 +148,7 @@ def test_requests_are_limited_by_address(shop, pattern, status):
     assert visit(shop.url + "/paid", allow_redirects=False, **sender).status_code == 303
 
 
-@pytest.mark.parametrize("scripts", [pytest.param(False, marks=pytest.mark.acceptance), True])
+@pytest.mark.parametrize("scripts", [False, True])
 def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts):
     """A further buyer sees the hold, continues without a click, and can go back afterwards."""
     session = shop.pay(session_of(shop, visit(shop.url + "/cart", CART)))
@@ -187,7 +185,6 @@ def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):
     assert 'data-state="held"' in second.text and second.headers["Refresh"].endswith("/pay")
 
 
-@pytest.mark.acceptance
 def test_only_an_admitted_storefront_joins_the_queue_for_stripe(tmp_path):
     """The queue has one turn, which the buyer gets. The storefront is admitted as in the manual."""
     admit = "default public;", "default public; 127.0.0.9 private;"

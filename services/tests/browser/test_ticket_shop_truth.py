@@ -98,9 +98,7 @@ def amounts(card, kind):
     return [int(re.sub(r"\D", "", each)) for each in rows]
 
 
-@pytest.mark.parametrize(
-    "state", [pytest.param("confirmed", marks=pytest.mark.acceptance), "refunded"]
-)
+@pytest.mark.parametrize("state", ["confirmed", "refunded"])
 def test_a_payment_during_an_outage_is_found(sale, state):
     """The hold expires before the backend returns, and the webhook's retry has not come yet."""
     session = sale.hold(Saturday=4)

@@ -1,1 +1,1 @@
-"""Tests that need manifests rendered by Helm. `make chart-check` runs them."""
+"""Tests that need manifests rendered by Helm."""

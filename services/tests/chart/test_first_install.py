@@ -1,5 +1,7 @@
 """A first install suits a small node, a quota, OpenShift and a real sale."""
 
+from base64 import b64decode
+
 import pytest
 
 from tests.support import chart
@@ -104,3 +106,12 @@ def test_a_shop_is_private(given, expected):
     """Its pods get the setting either way."""
     found = chart.containers(render(f"--set={given}")).values()
     assert {chart.environment(each, "").get("EMPORIUM_PRIVATE") for each in found} == {expected}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252", "utf-16"])
+def test_an_item_file_reaches_the_catalog_unchanged(encoding, tmp_path):
+    given = '\tname\tprice\r\n\t"Café"\t9,50 €\r\n'.encode(encoding)
+    (path := tmp_path / "items.csv").write_bytes(given)
+    (found,) = render(f"--set-file=items={path}", "--show-only=templates/catalog/items.yaml")
+    binary = found.get("binaryData")
+    assert given == (b64decode(binary["items"]) if binary else found["data"]["items"].encode())

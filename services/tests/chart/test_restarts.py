@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.chart import COMPONENT, of_kind, render
+from tests.support.chart import COMPONENT, of_kind, only_job, render
 
 USES = ("base", "frontend", "cache", "catalog", "order", "client", "archive")
 INSTALLED = {
@@ -48,3 +48,24 @@ def test_adding_frontends_replaces_no_pod(autoscaling):
         for count in (1, 6)
     )
     assert not replaced(one, six)
+
+
+@pytest.mark.parametrize(
+    ("values", "is_replaced"),
+    [
+        ("image.tags.catalog=v2,catalog.resources.limits.memory=1Gi", False),
+        ("logLevel=debug,requests.timeoutMs=4000,secrets.generation=2", False),
+        ("order.podAnnotations.a=b,client.smoke.deadlineSeconds=9,spread=nodes", False),
+        ("image.tag=v2", True),
+        ("image.tags.client=v2", True),
+        ("client.job.args={--all}", True),
+        ("client.job.nodeSelector.a=b", True),
+        ("order.replicas=5", True),
+    ],
+)
+def test_only_a_change_to_its_pod_replaces_the_scenario_job(values, is_replaced):
+    before, after = (
+        only_job(render("--set=client.job.enabled=true", *options))["metadata"]["name"]
+        for options in ([], [f"--set={values}"])
+    )
+    assert (before != after) is is_replaced

@@ -52,7 +52,7 @@ def seeds() -> Iterator[int]:
         seed += 1
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(("role", "data"), sampled([("catalog", DATA), ("order", "")]))
 def test_no_message_of_a_broken_peer_ends_a_node(role: str, data: str) -> None:
     """Wrong types where anything may stand, huge numbers, other groups, strangers' ids."""
@@ -76,7 +76,7 @@ def test_no_message_of_a_broken_peer_ends_a_node(role: str, data: str) -> None:
                 raise AssertionError(f"FUZZ_SEED={seed} ({role}): {event}") from error
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_every_command_that_a_request_appends_can_be_applied():
     """Otherwise one request would stop every replica."""
     kinds = (ChangeItem, ForwardChange, RegisterOrders, RequestTake)
@@ -113,7 +113,7 @@ def event_of(odd: Odd, member: Member, now: float) -> object:
     return fx.Received(m.Envelope(name, sender, f"life-{max(sender, 0)}", payload))
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_whatever_is_decoded_can_be_sent_and_kept() -> None:
     """No surrogate, no NaN, no number beyond 64 bits comes through the decoder; nothing but
     FrameError comes out of it."""

@@ -9,6 +9,7 @@ import pytest
 
 from tests.support import repository
 from tests.support.repository import ROOT, refuse, shown
+from tests.support.tools import tool
 
 
 @pytest.mark.parametrize("name", sorted(path.stem for path in ROOT.glob("requirements/*.in")))
@@ -124,3 +125,10 @@ def test_no_path_of_somebodys_machine_is_in_a_file() -> None:
         ),
         "Make the path relative, or a setting:",
     )
+
+
+@pytest.mark.ci
+def test_the_github_workflow_is_valid() -> None:
+    """Without shellcheck and pyflakes, so that the result does not depend on what is installed."""
+    workflows = list(ROOT.glob(".github/workflows/*.yaml"))
+    subprocess.run([tool("actionlint"), "-shellcheck=", "-pyflakes=", *workflows], check=True)

@@ -94,14 +94,14 @@ def test_the_base_image_is_pinned() -> None:
     assert re.search(r"(?m)^ARG BASE_IMAGE=python:\S+@sha256:[0-9a-f]{64}$", TEXT)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 def test_an_image_holds_what_its_role_imports(role: str) -> None:
     """Else it would end at its first step."""
     assert needed(role) - copied(role) == set()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 def test_an_image_holds_no_package_that_its_role_doesnt_need(role: str) -> None:
     """Packages are copied whole."""

@@ -36,7 +36,7 @@ def test_no_module_imports_itself_by_a_detour() -> None:
     refuse(graph, "These modules import each other in circles:")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_no_file_is_dead() -> None:
     """Every module of the package is imported, named where programs are started, or starts."""
     imported = {found.module for module in modules() for found in module.imports()}

@@ -30,7 +30,7 @@ def test_locks_follow_the_declared_range(requirement):
     assert (pins("client") | pins("dev"))[requirement.name] in requirement.specifier
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_every_imported_library_is_declared():
     """Except uvicorn, which is used only if it is installed, and pytest, which loads its plugin."""
     names = {

@@ -18,7 +18,10 @@ from tests.support.in_memory.parts import Parts
 from tests.support.repository import SERVICES
 
 # The other thread is xdist's, which a forked child does not use.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:This process .* multi-threaded")]
+pytestmark = [
+    pytest.mark.release,
+    pytest.mark.filterwarnings("ignore:This process .* multi-threaded"),
+]
 
 SOURCE = '''
 LIMIT = 3

@@ -27,7 +27,7 @@ def test_switching_user_is_marked():
     assert [path for path in files if "mark.other_user" not in path.read_text()] == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can switch to another user")
 def test_tests_that_switch_user_pass_in_a_private_checkout(tmp_path):
     """The virtual environment is in the private directory too."""

@@ -114,7 +114,7 @@ def test_a_tag_must_match_every_version(
     assert stale in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.skipif(not any(map(shutil.which, ("micromamba", "go"))), reason="cannot install Helm")
 def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
     """Both commands run in a clone of the last commit, and leave nothing to commit there."""

@@ -14,12 +14,12 @@ SCENARIO = re.compile(r"(\d+) `([\w-]+)`")
 def test_every_scenario_is_listed_with_where_it_runs() -> None:
     """A row has a Kubernetes target and its scenarios. Only the table of those that do not run
     locally has the column "Action"."""
-    skipped = tomllib.loads((ROOT / "k8s-tests" / "not_run.toml").read_text("utf-8"))["ci"]
-    full_only = [name for name, why in skipped.items() if why.startswith("e2e-full")]
-    targets = {each: "e2e-full" if each.name in full_only else "e2e" for each in job.KNOWN}
+    skipped = tomllib.loads((ROOT / "k8s-tests" / "not_run.toml").read_text("utf-8"))["full"]
+    release_only = [name for name, why in skipped.items() if why.startswith("release only")]
+    targets = {each: "test-release" if each.name in release_only else "e2e" for each in job.KNOWN}
     faults = {KILL, CUT, SLOW_DISK}  # those that need no fault agent and keep the replica counts
     for each in job.KNOWN:
-        if faults.issuperset(each.needs.faults) and each.name not in full_only:
+        if faults.issuperset(each.needs.faults) and each.name not in release_only:
             targets[each] = "test-job"
     expected = [
         (

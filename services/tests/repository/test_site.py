@@ -1,4 +1,4 @@
-"""The builder of `make site`, on a small repository. `make test-site` installs the generator."""
+"""The builder of `make site`, on a small repository."""
 
 import json
 import os
@@ -8,9 +8,9 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests.support.repository import ROOT, SERVICES
+from tests.support.repository import SERVICES
+from tests.support.tools import installed
 
-PYTHON = ROOT / "build/site/bin/python"
 FILES = {
     ".gitignore": "*.tfstate",
     "docs/README.md": "# Manual\n\n## Guides\n\n- [Guide](guide.md)\n- [Chart](../chart/README.md)",
@@ -21,10 +21,7 @@ FILES = {
 }
 DIAGRAM = "```mermaid\ngraph LR\n```\n"
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not PYTHON.exists(), reason="run `make test-site`"),
-]
+pytestmark = pytest.mark.full
 
 
 def build(root, changes):
@@ -38,7 +35,7 @@ def build(root, changes):
     for untracked in ("example/.env", "docs/notes.md"):
         (root / untracked).write_text("secret")
     result = subprocess.run(
-        [PYTHON, "-m", "emporium_tools.manual_site", "mermaid.js"],
+        [installed("site") / "bin/python", "-m", "emporium_tools.manual_site", "mermaid.js"],
         cwd=root,
         env=os.environ | {"PYTHONPATH": str(SERVICES)},
         capture_output=True,

@@ -20,7 +20,7 @@ def cases(**axes):
     found = []
     for combination in itertools.product(*map(enumerate, axes.values())):
         positions, values = zip(*combination, strict=True)
-        found.append(pytest.param(*values, marks=[pytest.mark.long] if sum(positions) % 3 else []))
+        found.append(pytest.param(*values, marks=[pytest.mark.full] if sum(positions) % 3 else []))
     return pytest.mark.parametrize(tuple(axes), found)
 
 
@@ -114,7 +114,7 @@ def test_a_dead_leader_is_not_reported_as_a_broken_link(phase_s):
         assert not s.problems()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @cases(mode=MODES, role=ROLES, delay_ms=(600.0, 150.0))
 def test_a_replica_with_slow_links_stops_leading_for_good(mode, role, delay_ms):
     """600 ms also costs the leader its majority; 150 ms does not."""
@@ -128,7 +128,7 @@ def test_a_replica_with_slow_links_stops_leading_for_good(mode, role, delay_ms):
     assert s.problems()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("mode", ["primary-backup", "leader"])
 def test_failed_transfers_back_off_when_the_vitals_show_nothing(mode):
     """Only the requests for a vote are lost."""
@@ -190,7 +190,7 @@ def test_a_replica_that_restarts_on_a_slow_disk_gets_no_failback():
     assert s.epochs() == epochs
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @cases(mode=MODES, role=ROLES)
 def test_a_slow_disk_does_not_lead_even_when_every_commit_needs_it(mode, role):
     """Only two replicas are left, so their commit times are equal."""
@@ -219,7 +219,7 @@ def test_single_stalls_cause_no_handover():
     assert s.epochs() == epochs
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @every_mode
 def test_a_store_with_only_slow_disks_elects_leaders_and_sells(mode):
     """The failure timeout grows, and returns to its setting afterwards."""
@@ -293,7 +293,7 @@ def test_a_follower_that_cannot_forward_is_not_a_route():
     assert s.frontend.view.why_not_selling()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("slow", ["between the groups", "to the order group", "disks"])
 def test_a_store_that_is_slower_than_the_request_timeout_cannot_sell(slow):
     """Nothing is down, but no order completes within 5 s."""
@@ -308,7 +308,7 @@ def test_a_store_that_is_slower_than_the_request_timeout_cannot_sell(slow):
     assert {stopped for stopped, _ in health_samples(s, 30)} == {True}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_very_slow_disk_is_named_steadily_and_no_link_is_blamed():
     """Its replica is silent for seconds at a time."""
     s = Shop()

@@ -8,7 +8,7 @@ from tests.simulation.small_shop import Shop
 
 pytestmark = pytest.mark.simulation
 LONG = [
-    pytest.param(mode, seed, ttl_s, marks=pytest.mark.long)
+    pytest.param(mode, seed, ttl_s, marks=pytest.mark.full)
     for mode in MODES
     for seed in range(3)
     for ttl_s in (5, 30)

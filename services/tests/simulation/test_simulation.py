@@ -13,28 +13,31 @@ from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
 from tests.support.sampling import sampled
 
-SEEDS = int(os.environ.get("SIMULATION_SEEDS", "5"))
+SEEDS = [
+    range(1, 6),
+    *(range(first, first + ENOUGH_SEEDS) for first in range(6, 2000, ENOUGH_SEEDS)),
+]
 PRINT_DIGEST = (
     "import hashlib; from tests.simulation.run import run_seed;"
     " print(hashlib.sha256('\\n'.join(run_seed({seed}, tracing=True).trace).encode()).hexdigest())"
 )
 
 
-@pytest.mark.simulation
-@pytest.mark.timeout(900)
-def test_promises_hold_in_every_seed() -> None:
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("seeds", sampled(SEEDS, full=2), ids=lambda seeds: f"from {seeds.start}")
+def test_promises_hold_in_every_seed(seeds: range) -> None:
     """No seed breaks a promise, and every fault and transition of the summary happens."""
     counts: Counter[str] = Counter()
     failures = []
-    for result in run_many(range(1, SEEDS + 1)):
+    for result in run_many(seeds):
         counts.update(result.counts)
         if result.failure:
             failures.append(f"seed {result.seed}: {result.failure}")
     assert not failures, "\n".join(failures)
-    assert SEEDS < ENOUGH_SEEDS or not missing(counts)
+    assert len(seeds) < ENOUGH_SEEDS or not missing(counts)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("seed", sampled([3, 20]))
 def test_a_seed_replays_its_trace(seed: int) -> None:
     """Bit by bit, in another process with other hash values too."""

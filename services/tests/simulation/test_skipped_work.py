@@ -10,7 +10,7 @@ from tests.simulation.run import run_seed
 from tests.support.sampling import sampled
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("seed", sampled(range(3, 43)))
 def test_polling_every_part_gives_the_same_trace(seed, monkeypatch):
     """Every message, sync and reply happens at the same virtual time."""

@@ -4,7 +4,6 @@
 """
 
 import json
-import os
 import subprocess
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -14,9 +13,9 @@ from typing import Any, Final
 import yaml  # type: ignore[import-untyped]
 
 from tests.support.repository import ROOT
+from tests.support.tools import tool
 
 CHART: Final = ROOT / "charts" / "emporium"
-HELM_VARIABLE: Final = "TEST_HELM"
 SUFFIX: Final = "-values.yaml"
 NAMESPACE: Final = "bookstore"
 NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
@@ -28,7 +27,7 @@ Document = dict[str, Any]
 
 @cache
 def _rendered(name: str) -> str:
-    command = [os.environ[HELM_VARIABLE], "template", "bookstore", CHART, "--namespace", NAMESPACE]
+    command = [tool("helm"), "template", "bookstore", CHART, "--namespace", NAMESPACE]
     given = CHART / "ci" / f"{name}{SUFFIX}"
     return subprocess.check_output([*command, "--values", given], encoding="utf-8", timeout=60)
 
@@ -50,7 +49,7 @@ def render(*options, source=CHART, values=None):
 
 def render_text(*options, source=CHART, values=None):
     """The output of `helm template`. Raises ValueError with Helm's message."""
-    command = [os.environ[HELM_VARIABLE], "template", "bookstore", source, "-n", NAMESPACE]
+    command = [tool("helm"), "template", "bookstore", source, "-n", NAMESPACE]
     done = subprocess.run(
         [*command, "--values=-", *options],
         input=json.dumps(values or {}),

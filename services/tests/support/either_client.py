@@ -41,7 +41,7 @@ class Awaited:
             raise StopIteration from None
 
 
-KINDS = [Client, pytest.param(AsyncClient, marks=pytest.mark.acceptance)]
+KINDS = [Client, pytest.param(AsyncClient, marks=pytest.mark.full)]
 
 
 def constructor(kind):

@@ -1,17 +1,18 @@
-"""Runs a few of a test's repetitions by default, and leaves the others to `make test-long`."""
+"""Divides a test's repetitions among the suites."""
 
 from collections.abc import Iterable
 
 import pytest
 
 
-def sampled(cases: Iterable[object], count: int = 1) -> list[object]:
-    """Parameters of which all but the first `count` are `long`. A tuple holds several arguments."""
-    parameters = map(_as_parameter, cases)
-    return [
-        each if number < count else each._replace(marks=[*each.marks, pytest.mark.long])
-        for number, each in enumerate(parameters)
-    ]
+def sampled(cases: Iterable[object], count: int = 1, full: int = 20) -> list[object]:
+    """Parameters of which the test's own suite runs the first `count`, the full suite the first
+    `full`, and the release suite all. A tuple holds several arguments."""
+    parameters = [_as_parameter(case) for case in cases]
+    for number, each in enumerate(parameters[count:], count):
+        mark = pytest.mark.full if number < full else pytest.mark.release
+        parameters[number] = each._replace(marks=[*each.marks, mark])
+    return parameters
 
 
 def _as_parameter(case):

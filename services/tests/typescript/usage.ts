@@ -1,4 +1,4 @@
-// A backend that uses the generated types without casts. `make test-typescript` compiles it.
+// A backend that uses the generated types without casts. test_ways_in.py compiles it.
 import createClient from "openapi-fetch";
 import type { components, paths } from "./shop.js";
 

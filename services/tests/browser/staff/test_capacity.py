@@ -4,8 +4,6 @@ import contextlib
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from emporium.local.folder import StoreFolder
 from tests.browser.browsing import Browser, reaches, says
 from tests.browser.running_store import RunningStore
@@ -109,7 +107,6 @@ def test_a_swap_of_rooms_does_what_its_preview_says(browser: Browser, store: Run
         warns(page, "overfull", "10")
 
 
-@pytest.mark.acceptance
 def test_a_size_that_frees_seats_must_be_typed(browser: Browser, store: RunningStore) -> None:
     """The barn has 40 seats. Staff restocked it after a move, so its units add up to 80."""
     create(store, "barn", "field", stock=40, **ROOM)

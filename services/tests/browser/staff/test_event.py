@@ -4,8 +4,6 @@ import csv
 import shlex
 from typing import Any
 
-import pytest
-
 from tests.browser.browsing import CONFIRM, Browser, ordered, says
 from tests.browser.running_store import RunningStore
 from tests.browser.shopping import CHECKOUT, HOLD, RECEIPT, card, fill_cart, order_is, search
@@ -57,7 +55,6 @@ def run_shown(page: Any, store: RunningStore, *options: str, **edits: str) -> No
         run_apart(*shlex.split(command)[1:], "--token-file", token, *options)
 
 
-@pytest.mark.acceptance
 def test_a_room_reports_only_its_own_tickets(browser: Browser, store: RunningStore) -> None:
     """Other lines, holds and cancelled orders do not count, and a ticket type moves its guests."""
     add_room(store, "hall", "adult", "007", title=MARKUP)

@@ -3,8 +3,6 @@
 import contextlib
 from typing import Any, get_args
 
-import pytest
-
 from emporium.core.contracts.preview.records import Kind
 from tests.browser import test_ticket_shop
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
@@ -72,7 +70,6 @@ def propose(page: Any, button: str, fields: dict[str, object]) -> None:
         field.set_checked(value) if isinstance(value, bool) else field.fill(str(value))
 
 
-@pytest.mark.acceptance
 def test_each_kind_of_effect_is_shown(browser: Browser, store: RunningStore) -> None:
     """Harmful effects are warnings, come first, and color the button. Nothing is written."""
     assert {kind for kind, *_ in EFFECTS} | {"unchecked"} == set(get_args(Kind))
@@ -101,7 +98,6 @@ def test_each_kind_of_effect_is_shown(browser: Browser, store: RunningStore) -> 
     assert store.get("v1/items")["items"] == before
 
 
-@pytest.mark.acceptance
 def test_only_a_previewed_change_can_be_sent(browser: Browser, store: RunningStore) -> None:
     """The preview is late, then fails, and then an order makes the change harmful."""
     add(store, "cellar", capacity=10)
@@ -190,7 +186,6 @@ def test_a_ticket_needs_only_its_room(browser: Browser, store: RunningStore) -> 
         figures_are(page, Remaining="42")
 
 
-@pytest.mark.acceptance
 def test_the_example_shop_offers_a_ticket_with_the_defaults(browser: Browser, demo: Any) -> None:
     """Staff enter only its room, id and price."""
     url, cluster = demo

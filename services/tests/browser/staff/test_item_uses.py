@@ -3,8 +3,6 @@
 from typing import Any
 from unittest.mock import ANY
 
-import pytest
-
 from tests.browser.browsing import Browser, says
 from tests.browser.running_store import RunningStore
 from tests.browser.shopping import create
@@ -33,7 +31,6 @@ def saved(page: Any) -> Any:
     return sent.value.post_data_json
 
 
-@pytest.mark.acceptance
 def test_two_rows_of_a_room_take_two_seats(browser: Browser, store: RunningStore) -> None:
     """The ticket also has a lunch, which alone is not enough for a ticket."""
     add(store, "studio", capacity=10, title=MARKUP)

@@ -2,8 +2,6 @@
 
 import csv
 
-import pytest
-
 from tests.browser.browsing import Browser, says
 from tests.browser.running_store import RunningStore
 from tests.browser.staff import test_staff
@@ -14,7 +12,6 @@ store = test_staff.store
 REFERENCE = f'={MARKUP}, "x"'
 
 
-@pytest.mark.acceptance
 def test_a_reference_stays_text_and_survives_a_reduction(
     browser: Browser, store: RunningStore
 ) -> None:

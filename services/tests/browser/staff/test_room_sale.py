@@ -71,9 +71,7 @@ def on_sale(store: RunningStore, *items: str) -> list[bool]:
     return [store.get(f"v1/items/{each}")["on_sale"] for each in items]
 
 
-@pytest.mark.parametrize(
-    ("size", "year"), [(SCREEN, 2041), pytest.param(PHONE, 2042, marks=pytest.mark.acceptance)]
-)
+@pytest.mark.parametrize(("size", "year"), [(SCREEN, 2041), (PHONE, 2042)])
 def test_two_days_and_a_pass_need_no_id(
     browser: Browser, store: RunningStore, size: dict[str, int], year: int
 ) -> None:

@@ -68,7 +68,6 @@ def order(store: RunningStore, item: str, quantity: int = 1, **fields: object) -
     return store.write("POST", "v1/orders", {"lines": lines, **fields})
 
 
-@pytest.mark.acceptance
 def test_one_sign_in_serves_every_tab(browser: Browser, store: RunningStore) -> None:
     """The read token gets no controls, and a sign-out also clears a tab that was elsewhere."""
     item = new_item(store)
@@ -136,7 +135,6 @@ def test_searches_and_pages_have_urls(browser: Browser, store: RunningStore) -> 
         assert "key" not in page.locator(".problem").text_content()
 
 
-@pytest.mark.acceptance
 def test_the_last_page_lists_only_new_items(browser: Browser, store: RunningStore) -> None:
     """The items that it already shows are read with their sales."""
     before, last = new_item(store), new_item(store)
@@ -148,7 +146,6 @@ def test_the_last_page_lists_only_new_items(browser: Browser, store: RunningStor
         rows_are(page, last, new_item(store))
 
 
-@pytest.mark.acceptance
 def test_text_stays_text(browser: Browser, store: RunningStore) -> None:
     """Long markup fits every page, and a customer can look like an order number."""
     item = new_item(store, title=(MARKUP + "W" * 500)[:500], topic=MARKUP, price=10**8)

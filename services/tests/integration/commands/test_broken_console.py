@@ -17,7 +17,7 @@ from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("connect", sampled([os.pipe, os.openpty]))
 def test_up_restarts_a_process_after_its_reader_has_gone(tmp_path, connect):
     """It also stops normally."""

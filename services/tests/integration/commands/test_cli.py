@@ -151,7 +151,7 @@ def test_down_after_up_was_killed(up: Up, run, folder: StoreFolder) -> None:
     assert not any(processes.alive(key) for key in keys)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_old_data(up: Up, run, start_up: StartUp, folder: StoreFolder) -> None:
     """`up` goes on from old data and reports it; another number of replicas is refused."""
     up.signal(signal.SIGTERM)

@@ -119,7 +119,7 @@ def buy(url):
     return requests.post(f"{url}/v1/orders", json=body, headers=headers, timeout=60).status_code
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_up_survives_a_hangup_under_nohup(start_up):
     """SIGTERM still stops it."""
     up, _, _ = start_up(through=("nohup",), stand_in=())
@@ -129,7 +129,7 @@ def test_up_survives_a_hangup_under_nohup(start_up):
     assert up.ends() == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_services_tolerate_nohup_and_empty_variables(by_hand, monkeypatch, request):
     """A shell hangs up the whole process group, including gunicorn's worker. Compose files and CI
     systems pass unset variables as empty ones."""
@@ -147,7 +147,7 @@ def test_services_tolerate_nohup_and_empty_variables(by_hand, monkeypatch, reque
     eventually(lambda: collector.spans, "spans arrive")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @needs_ipv6
 def test_up_and_its_commands_work_on_ipv6(start_up, capsys):
     """The printed URL has brackets."""
@@ -162,7 +162,7 @@ def test_up_and_its_commands_work_on_ipv6(start_up, capsys):
     assert main(["verify", data]) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @needs_ipv6
 def test_services_listen_on_their_listed_ipv6_address(by_hand):
     """`--host` is optional, and may have brackets."""
@@ -171,9 +171,9 @@ def test_services_listen_on_their_listed_ipv6_address(by_hand):
 
 @pytest.mark.parametrize(
     "cache_mode",
-    ["server", *(pytest.param(m, marks=pytest.mark.long) for m in ("frontend", "off"))],
+    ["server", *(pytest.param(m, marks=pytest.mark.release) for m in ("frontend", "off"))],
 )
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_store_delay_may_exceed_every_timeout(by_hand, cache_mode):
     """Only the replicas are given the delay."""
     short = ["--request-timeout-ms=2000"]
@@ -187,7 +187,7 @@ def test_a_store_delay_may_exceed_every_timeout(by_hand, cache_mode):
         assert list(statuses) == [200] * len(reads)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_commands_wait_for_a_slow_store(start_up, tmp_path):
     """The delay exceeds a client's usual timeout for one attempt."""
     _, url, data = start_up("--store-delay-ms=6500", "--cache=off")
@@ -199,7 +199,7 @@ def test_commands_wait_for_a_slow_store(start_up, tmp_path):
         restock.result()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_failed_disk_is_not_reported_as_a_failed_start(by_hand):
     """The last lines give the cause and the process."""
     url = by_hand.start(order=["--fail-store=order-0@order=1"])

@@ -48,7 +48,7 @@ def process(launcher, name):
     return psutil.Process(launcher.key(name).pid)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_fork_looks_and_ends_like_an_executed_role(prepare):
     """It has its own session, log and command line, and no descriptor of another process."""
     store = started(prepare())
@@ -96,7 +96,7 @@ def test_a_fork_that_is_not_in_the_run_file_never_runs(prepare, monkeypatch):
     assert processes_in(store.folder.root) == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_store_outlives_its_fork_server(prepare):
     """Only the exit codes are lost, and the next store starts too."""
     store = started(prepare())
@@ -109,7 +109,7 @@ def test_a_store_outlives_its_fork_server(prepare):
     started(prepare())
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_roles_are_executed_when_the_fork_server_fails(prepare, monkeypatch):
     """A changed environment needs another server, which exits at once here."""
     monkeypatch.setenv("ANOTHER_ENVIRONMENT", "1")

@@ -63,7 +63,7 @@ def kubectl(tmp_path, monkeypatch):
     return tmp_path / "kubectl"
 
 
-@pytest.fixture(params=["imitated", pytest.param("real", marks=[pytest.mark.slow, needs_openssl])])
+@pytest.fixture(params=["imitated", pytest.param("real", marks=[pytest.mark.full, needs_openssl])])
 def plugin(request, kubectl, tmp_path, monkeypatch):
     """The path of the kubeconfig's credential plugin, which is not installed yet."""
     path = tmp_path / "plugin"
@@ -88,7 +88,7 @@ def plugin(request, kubectl, tmp_path, monkeypatch):
         yield path
 
 
-@pytest.mark.parametrize("words", [[], pytest.param(["--store=sale"], marks=pytest.mark.slow)])
+@pytest.mark.parametrize("words", [[], pytest.param(["--store=sale"], marks=pytest.mark.full)])
 def test_a_prompt_is_shown_and_can_be_answered(plugin, tmp_path, words):
     """The prompt has no line break. The command then continues, and finds the store."""
     ask = 'printf "Code for ABCD: " >&2; read -r code || exit; echo "$code" >"$0.code"'

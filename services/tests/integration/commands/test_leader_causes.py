@@ -11,7 +11,7 @@ from emporium.lab.faults.runner import Deadlines, FaultRunner
 from tests.support.in_process import run_here
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_cause_outlives_the_former_leader_and_its_log(capsys):
     """A frontend knows it too, which is how `status` learns it on Kubernetes."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 1, "order": 3}, cache_mode="off") as cluster:

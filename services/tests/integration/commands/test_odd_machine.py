@@ -52,7 +52,7 @@ def reachable() -> Iterator[Path]:
         yield folder
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_user_without_passwd_entry_needs_a_folder(apart, reachable: Path) -> None:
     """The commands work with --data or XDG_STATE_HOME; without one the error names both."""
     done = apart("status", "--data", reachable / "data")
@@ -69,8 +69,8 @@ def test_a_user_without_passwd_entry_needs_a_folder(apart, reachable: Path) -> N
     assert str(reachable / "emporium") in done.stderr
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("mode", [0o700, pytest.param(0o755, marks=pytest.mark.long), 0o777])
+@pytest.mark.full
+@pytest.mark.parametrize("mode", [0o700, pytest.param(0o755, marks=pytest.mark.full), 0o777])
 def test_the_folder_of_another_user_is_refused(apart, reachable: Path, mode: int) -> None:
     """`up` refuses it, whether it is readable or not, and changes nothing."""
     root = reachable / "theirs"
@@ -88,7 +88,7 @@ def test_the_folder_of_another_user_is_refused(apart, reachable: Path, mode: int
     assert list(root.iterdir()) == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_folder_that_cant_be_made_is_an_error(apart, reachable: Path) -> None:
     """The parent belongs to another user; the error has the system's reason."""
     config = reachable / "config"

@@ -83,7 +83,7 @@ def crash_and_wait(store, name):
     assert store.launcher.state(name) == "up"
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
     """The log records the restart. After `start`, a crash leads to a restart again."""
     store.launcher.kill("order-0")
@@ -98,7 +98,7 @@ def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
     crash_and_wait(store, "order-0")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_up_starts_a_process_once_the_command_that_restarts_it_has_died(store):
     """Until then, `up` leaves the process to the command."""
     first = store.pid("order-0")
@@ -114,7 +114,7 @@ def test_up_starts_a_process_once_the_command_that_restarts_it_has_died(store):
     store.up.prints(f"pid {store.pid('order-0')}")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_restart_completes_an_interrupted_restart_of_a_peer(tmp_path):
     """`order-leader` names another replica when the command is repeated. A `kill` overrides the
     interrupted restart."""
@@ -132,7 +132,7 @@ def test_a_restart_completes_an_interrupted_restart_of_a_peer(tmp_path):
         store.close()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_no_restart_keeps_crashed_processes_dead(tmp_path: Path) -> None:
     """`--no-restart` is for lessons."""
     store = Started(tmp_path, "--no-restart")

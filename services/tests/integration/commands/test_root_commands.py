@@ -21,7 +21,7 @@ from tests.support.store_journals import logs_with, write_store
 
 pytestmark = [
     pytest.mark.other_user,
-    pytest.mark.slow,
+    pytest.mark.full,
     pytest.mark.skipif(os.geteuid() != 0, reason="gives a store to another user"),
 ]
 OWNER = 54_321

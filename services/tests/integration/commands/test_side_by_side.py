@@ -21,7 +21,7 @@ SMALL = ("--frontend=1", "--order=1", "--cache=off")
 NO_LOOKUPS = "import socket\nsocket.getfqdn = socket.gethostbyaddr = None\n"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_commands_find_a_store_on_any_port(tmp_path, run):
     """A store keeps its orders when it moves, even if another store takes its old ports."""
     old, new = (free_base(HOST, port_offsets(DEFAULT_COUNTS)) for _ in range(2))
@@ -60,7 +60,7 @@ def shop(directory):
             process.terminate()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_shop_runs_on_a_busy_laptop(tmp_path):
     """Its usual port is taken, and the printed commands contain paths that need quotes."""
     with ExitStack() as stack:

@@ -119,7 +119,7 @@ def run(run, tmp_path, monkeypatch):
     return lambda line, code=0: run(*shlex.split(line), code=code)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("line", "role"),
     [
@@ -147,7 +147,7 @@ def test_a_command_sends_the_weakest_token(cluster, run, line, role):
     assert not cluster.forwarders()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_reads_of_a_private_store_get_the_read_token(run, tmp_path, monkeypatch):
     """The pods' settings show that these commands need it."""
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
@@ -186,7 +186,7 @@ def test_a_missing_or_ambiguous_store_is_an_error(cluster, run):
     assert "staging" in run("status -n shop", 1).err
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_status_blames_a_stopped_group_or_an_unfinished_restore(cluster, run):
     """It advises scaling only without such a restore, and never the repair of a fault."""
     mark = cluster.store.folder.replica("order-0") / "restoring"
@@ -239,7 +239,7 @@ def test_voters_change_only_in_the_named_group(store, run):
     run(f"group add catalog 0 {where}", 2)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_feed_outlives_its_pod_and_no_forwarder_outlives_a_kill(cluster, run):
     """A new command skips the dead pod too."""
     output = cluster.root / "output"
@@ -258,7 +258,7 @@ def test_a_feed_outlives_its_pod_and_no_forwarder_outlives_a_kill(cluster, run):
     eventually(lambda: not cluster.forwarders(), "the end of the forwarder")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_voter_is_removed_and_added_at_the_leader(cluster, run):
     """The leader is not the first pod."""
     counts = {"frontend": 1, "cache": 0, "catalog": 1, "order": 3}

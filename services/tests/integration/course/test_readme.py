@@ -9,7 +9,7 @@ from tests.support.documented_commands import is_seen, repository_terminal, step
 from tests.support.processes.terminal import Terminal
 from tests.support.repository import ROOT
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
 
 @pytest.fixture

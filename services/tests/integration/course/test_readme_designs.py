@@ -11,7 +11,7 @@ from emporium.editions.design_names import NUMBERS
 from tests.support.documented_commands import repository_terminal
 from tests.support.repository import ROOT
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
 PROGRAMS = Path(__file__).parents[1] / "programs"
 COMMANDS = {

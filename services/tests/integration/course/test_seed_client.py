@@ -25,7 +25,7 @@ COUNTS = {"frontend": 1, "cache": 1, "catalog": 3, "order": 1}
 TIMEOUT_S = 30.0
 TOPICS = ("distributed%20systems", "graduate%20school")
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 
 
 class SeedClient:

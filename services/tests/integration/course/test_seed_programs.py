@@ -37,7 +37,7 @@ def store_like(design: str, tmp_path: Path) -> Iterator[str]:
         up.close(list(left.keys().values()) if left else [])
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("design", "program", "words"),
     sampled(

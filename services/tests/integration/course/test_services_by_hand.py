@@ -56,7 +56,7 @@ def check_data(data: Path, target: Path) -> None:
     assert cli.main(["verify", "--data", str(data)]) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_documented_commands_make_a_store(tmp_path: Path) -> None:
     """They are run as they stand there, on other ports. The store sells what 004 does, its order
     replica with the greatest id leads, and it keeps its data where they say."""

@@ -18,7 +18,7 @@ from tests.support.in_process import run_here
 from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 COUNTS = {"frontend": 1, "catalog": 1, "order": 3}
 BOOK, STOCK = "1", 3
 FAILS_AT = 3

@@ -8,7 +8,7 @@ from tests.support.processes.student_store import check_lab
 pytestmark = [pytest.mark.local, pytest.mark.timeout(900)]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize("name", VARIANTS)
 def test_each_variant_gets_its_verdict(tmp_path, name):
     """A bug fails its own check, and no other."""

@@ -14,7 +14,7 @@ from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.local.errors import LocalError
 
 
-@pytest.mark.acceptance
+@pytest.mark.release
 def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatch):
     """The sale runs in a store with earlier orders, even if the disks cannot be limited."""
     monkeypatch.setattr(disks, "LINUX", False)
@@ -27,7 +27,7 @@ def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatc
     assert run.disks.problems
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_without_one_follower_is_not_counted(monkeypatch):
     """The others would still sell, with less CPU time."""
     monkeypatch.setattr(disks, "LINUX", False)
@@ -38,7 +38,7 @@ def test_a_run_without_one_follower_is_not_counted(monkeypatch):
             system.sold()
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_journals_without_limits_are_not_measured(monkeypatch):
     """Their short steps would prove nothing."""
     monkeypatch.setattr(disks, "LINUX", False)

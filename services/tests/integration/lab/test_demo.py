@@ -23,7 +23,7 @@ from emporium.local.readiness import wait_until_answers
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 START_S = 60.0
 MARK = "DEMO_UNDER_TEST"

@@ -22,7 +22,7 @@ from emporium.cli.shared.console import Console
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.long, pytest.mark.local]
+pytestmark = [pytest.mark.release, pytest.mark.local]
 
 
 def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch) -> None:

@@ -63,7 +63,7 @@ def book_after_an_order(choose, context, number):
     return choose(context, number)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.name)
 def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
     """Each test shows requests, and the report has no operator token."""
@@ -77,7 +77,7 @@ def test_a_design_passes_with_a_transcript(design, tmp_path: Path) -> None:
     assert "Bearer" not in text
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_requested_crash_is_detected(tmp_path: Path) -> None:
     """The leader exits without a response or a handover."""
     with store_of("stock-bazaar", tmp_path) as cluster:
@@ -92,7 +92,7 @@ def test_a_requested_crash_is_detected(tmp_path: Path) -> None:
         assert faults.takeover_cause(leader) in DETECTED
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("design", "test"), [("stock-bazaar", "highest-id"), ("replicated-bookstore", "5")]
 )
@@ -110,7 +110,7 @@ def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monk
     assert any("shutdown" in each.detail for each in result.checks if not each.passed)
 
 
-@pytest.mark.long
+@pytest.mark.full
 @pytest.mark.parametrize(
     "others", [contextlib.nullcontext, shopper_of_another_item], ids=["idle", "busy"]
 )
@@ -162,7 +162,7 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
     assert any(re.search(symptom, each) for each in (*failed, result.error)), (failed, result.error)
 
 
-@pytest.mark.long
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("design", "tests", "skipped"),
     [
@@ -180,7 +180,7 @@ def test_a_healthy_store_is_judged_beside_a_shopper(design, tests, skipped, tmp_
     assert {name for each in report.results for name in each.skipped} <= skipped
 
 
-@pytest.mark.long
+@pytest.mark.full
 @pytest.mark.parametrize(
     "disturb",
     [lambda other, book: other.change(book, restock=1000), lambda other, book: other.buy(book, 2)],
@@ -205,7 +205,7 @@ def test_others_may_use_a_test_book(disturb, tmp_path: Path, monkeypatch) -> Non
         assert books != ["1"] and not client.lookup(books[0]).on_sale
 
 
-@pytest.mark.long
+@pytest.mark.full
 def test_an_idle_shared_bookstore_sells_its_own_books(tmp_path: Path, monkeypatch) -> None:
     """Neither the tests' own requests nor a read of the orders pass for other clients' orders."""
     begin = purchase_scenarios.begin
@@ -222,7 +222,7 @@ def test_an_idle_shared_bookstore_sells_its_own_books(tmp_path: Path, monkeypatc
     assert not any(each.skipped for each in report.results)
 
 
-@pytest.mark.long
+@pytest.mark.full
 def test_the_tests_pass_twice_beside_a_client_of_every_item(tmp_path: Path) -> None:
     """That client also looks up and orders the tests' own items."""
     done = threading.Event()

@@ -8,7 +8,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from tests.benchmarks import edition_routes as benchmark
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.benchmarks.features import __main__ as benchmark
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 
 def test_every_row_is_measured_on_a_tiny_store(monkeypatch, capsys):

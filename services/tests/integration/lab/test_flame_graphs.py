@@ -27,7 +27,7 @@ def test_a_bad_argument_is_named(tmp_path, arguments):
     assert not [*tmp_path.iterdir()]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_checkouts_at_a_limited_rate_are_drawn_and_compared(tmp_path):
     """The load creates its own items, and each graph has the functions of its role."""

@@ -9,14 +9,8 @@ from emporium.local.modes import settings_of
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize(
-    "mode",
-    [
-        pytest.param("primary-backup", marks=pytest.mark.slow),
-        pytest.param("leader", marks=pytest.mark.long),
-        pytest.param("raft", marks=pytest.mark.long),
-    ],
-)
+@pytest.mark.release  # `make e2e` has this scenario
+@pytest.mark.parametrize("mode", ["primary-backup", "leader", "raft"])
 def test_exactly_1000_tickets_are_sold(tmp_path, mode):
     """The store starts empty, in the edition that a team would use."""
     settings = settings_of({"catalog": mode, "order": mode})

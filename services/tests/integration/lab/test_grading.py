@@ -56,7 +56,7 @@ def grade(*arguments):
     return status, json.loads(Path("out/summary.json").read_text())["submissions"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_each_run_starts_with_the_submitted_files(port):
     """The submission stays unchanged."""
     status, (row,) = grade(submit("a", port), "--repeat=2")
@@ -64,14 +64,14 @@ def test_each_run_starts_with_the_submitted_files(port):
     assert not Path("a/stock").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_inherited_data_is_no_violation(port):
     """A copy cannot reset a file at an absolute path."""
     status, (row,) = grade(submit("a", port, Path.cwd() / "stock"), "--repeat=2")
     assert status == 2 and "setup" in row["reason"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_hanging_submission_leaves_no_daemon_on_a_port(port):
     """This daemon has left its parent, its group and its environment."""
     setup = f"(env -i setsid {sys.executable} store.py {port} x >log 2>&1 &); sleep 999"
@@ -87,7 +87,7 @@ def test_a_port_of_another_program_is_no_violation(port):
     assert status == 2 and str(port) in row["reason"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_closed_connections_of_one_submission_do_not_block_the_next(port):
     """Only a server with SO_REUSEADDR can listen there at once."""
     assert grade(submit("a", port), submit("b", port, "stock no-reuse"))[0] == 0

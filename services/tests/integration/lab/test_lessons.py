@@ -12,7 +12,7 @@ from tests.support.processes.terminal import Terminal
 from tests.support.repository import ROOT
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
 SEEN_S: Final = 90.0
 LESSON: Final = re.compile(r"(?m)^## (?=[1-9]\. )")

@@ -24,7 +24,7 @@ from emporium.lab.bench.profiling import one_request, process_costs
 from emporium.lab.workload import generator
 from tests.support.shared_store import repaired
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture
@@ -178,7 +178,6 @@ def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, mon
     assert name in printed(console)
 
 
-@pytest.mark.long
 def test_bench_measures_mass_expiry(monkeypatch):
     """The holds are open until the measurement begins."""
     open_holds, epochs = [], mass_expiry.epoch_sum
@@ -195,7 +194,6 @@ def test_bench_measures_mass_expiry(monkeypatch):
     assert found["4 per customer: throughput before"] > 0
 
 
-@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_bench_measures_many_connections(monkeypatch):
     """Ratios refer to the smallest number of connections."""
@@ -206,7 +204,6 @@ def test_bench_measures_many_connections(monkeypatch):
     assert found["16 connections: relative throughput"] == pytest.approx(ratio)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_the_hold_workload_writes_no_audit_lines():
     """A backend's confirmations do not either."""
@@ -226,7 +223,7 @@ def test_bench_measures_the_gap_that_a_kill_leaves() -> None:
     assert 0 < injection.gap_s < failover.TAKEOVER_S
 
 
-@pytest.mark.long  # test_lost_disk.py and test_large_store.py cover the store's behavior
+@pytest.mark.release  # test_lost_disk.py and test_large_store.py cover the store's behavior
 @pytest.mark.timeout(900)  # 90 s of CPU-bound work, beside other load tests
 @pytest.mark.usefixtures("_small")
 def test_bench_measures_a_store_that_has_sold_a_lot(
@@ -248,7 +245,6 @@ def test_bench_measures_a_store_that_has_sold_a_lot(
     assert (tmp_path / scale.PLOT).exists()
 
 
-@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_bench_measures_the_archive(monkeypatch, tmp_path):
     """It leaves no object in the target."""

@@ -12,17 +12,10 @@ from emporium.cli.main import build_parser
 from emporium.cli.shared.console import Console
 from emporium.lab.bench.course import parameter_sweep
 
-pytestmark = [pytest.mark.slow, pytest.mark.local]
+pytestmark = [pytest.mark.release, pytest.mark.local]
 
 
-@pytest.mark.parametrize(
-    "edition",
-    [
-        pytest.param(each, marks=[] if each == editions.OURS[0] else [pytest.mark.long])
-        for each in editions.OURS
-        if each != "shop"  # it starts without items
-    ],
-)
+@pytest.mark.parametrize("edition", [each for each in editions.OURS if each != "shop"])  # no items
 def test_clients_with_one_try_notice_no_kill_of_the_leader(
     edition: str, tmp_path: Path, monkeypatch
 ) -> None:

@@ -11,7 +11,7 @@ from emporium.cli.shared.console import Console
 from emporium.lab.bench.rush import rush
 from emporium.lab.workload.crowd import Size
 
-pytestmark = [pytest.mark.local, pytest.mark.slow]
+pytestmark = [pytest.mark.local, pytest.mark.release]
 
 
 @pytest.mark.parametrize(("flags", "buyers"), [([], 600), (["--look-first"], 6_000)])

@@ -10,11 +10,12 @@ from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.lab.workload.store import Store
 from emporium.local.layout import DEFAULT_COUNTS
+from tests.support.load import LIGHT_LOAD
 from tests.support.other_clients import other_clients
 
 pytestmark = pytest.mark.timeout(600)
 
-SHARED = Options(purchases=60, before=20, during=20, shared=True)
+SHARED = Options(purchases=60, before=20, during=20, load=LIGHT_LOAD, shared=True)
 ITEM = LOAD_ITEMS[0]
 
 
@@ -31,8 +32,8 @@ def busy():
 @pytest.mark.parametrize(
     "names",
     [
-        pytest.param("1 13", marks=pytest.mark.acceptance),
-        pytest.param("2-9 16 19", marks=pytest.mark.long),
+        pytest.param("1 13", marks=pytest.mark.full),
+        pytest.param("2-9 16 19", marks=pytest.mark.release),
     ],
 )
 def test_a_healthy_store_passes(busy, names, tmp_path):
@@ -118,13 +119,13 @@ BUGS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_probe_passes_without_a_bug(busy, tmp_path):
     report = runner.run(busy, [], tmp_path, print, SHARED, PROBE)
     assert report.passed, report.to_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_broken_store_fails(busy, bug, tmp_path, monkeypatch):
     """The bug is injected into what the checks receive from the store."""

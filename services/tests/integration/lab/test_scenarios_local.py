@@ -15,16 +15,17 @@ from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
+from tests.support.load import LIGHT_LOAD
 from tests.support.sampling import sampled
 
 # Beside the stores of other tests, 16 scenarios can take longer than the default limit.
 pytestmark = pytest.mark.timeout(1200)
 
-OPTIONS = Options(purchases=60, before=20, during=20)
+OPTIONS = Options(purchases=60, before=20, during=20, load=LIGHT_LOAD)
 MODES = [
-    pytest.param("primary-backup", marks=pytest.mark.slow),
-    pytest.param("leader", marks=pytest.mark.long),
-    pytest.param("raft", marks=pytest.mark.long),
+    pytest.param("primary-backup", marks=pytest.mark.full),
+    pytest.param("leader", marks=pytest.mark.release),
+    pytest.param("raft", marks=pytest.mark.release),
 ]
 
 
@@ -36,16 +37,10 @@ def expect_passed(scenarios: str, mode: str, output: Path) -> None:
     assert report.passed, report.to_text()
 
 
-@pytest.mark.acceptance
-def test_each_guarantee_holds(tmp_path: Path) -> None:
-    """A crash of all replicas, a paused leader, retries and a lost disk cover all guarantees."""
-    expect_passed("11-14", "primary-backup", tmp_path)
-
-
 @pytest.mark.parametrize("mode", MODES)
 def test_the_scenarios_pass(tmp_path: Path, mode: str) -> None:
-    """Scenarios 1 to 16 pass. test_modes.py runs 17 and 18."""
-    expect_passed("1-16", mode, tmp_path)
+    """In the default mode, the test with the web UI runs 1 to 8. test_modes.py runs 17 and 18."""
+    expect_passed("9-16" if mode == "primary-backup" else "1-16", mode, tmp_path)
 
 
 @pytest.mark.parametrize("mode", MODES)
@@ -58,15 +53,15 @@ def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
 @pytest.mark.parametrize(
     ("design", "expected"),
     [
-        pytest.param("bookstore", [1, 2, 3, 4, 11, 13, 50], marks=pytest.mark.slow),
+        pytest.param("bookstore", [1, 2, 3, 4, 11, 13, 50], marks=pytest.mark.full),
         pytest.param(
             "replicated-bookstore",
             [*range(1, 10), *range(11, 17), 18, 19, 41, 42, 48],
-            marks=pytest.mark.long,
+            marks=pytest.mark.release,
         ),
         *(
             pytest.param(
-                design, sorted([9, 11, 13, 14, 18, 41, 51, 52, 53, *own]), marks=pytest.mark.long
+                design, sorted([9, 11, 13, 14, 18, 41, 51, 52, 53, *own]), marks=pytest.mark.release
             )
             for design, own in {
                 "stock-bazaar": [56, 57],
@@ -87,7 +82,7 @@ def test_a_design_passes_the_scenarios_that_fit_it(
     assert len(report["left_out"]) == len(runner.ONE_MACHINE) - len(expected)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_course_tests_pass_beside_an_open_web_ui(tmp_path: Path) -> None:
     """The page keeps listing the items, which the activity logs show."""
     closed = threading.Event()
@@ -107,7 +102,7 @@ def test_the_course_tests_pass_beside_an_open_web_ui(tmp_path: Path) -> None:
     assert report.passed, report.to_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_load_leaves_the_stores_items_alone(tmp_path: Path) -> None:
     """Even an item with the ID of a load item is not bought, and a second run reuses the items of
     the first."""
@@ -123,9 +118,10 @@ def test_the_load_leaves_the_stores_items_alone(tmp_path: Path) -> None:
     assert len(stock) == len(LOAD_ITEMS) + 1
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
-    ("waiting", "edition", "mode"), sampled([(True, "stocks", "leader"), (False, "toys", "raft")])
+    ("waiting", "edition", "mode"),
+    sampled([(True, "stocks", "leader"), (False, "toys", "raft")], full=1),
 )
 def test_a_short_kill_loop_passes(
     tmp_path: Path, *, waiting: bool, edition: str, mode: str

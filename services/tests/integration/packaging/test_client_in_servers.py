@@ -97,10 +97,10 @@ class Store:
 
 
 @needs_openssl
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("scheme", sampled(["https", "http"]))
-@pytest.mark.parametrize("command", sampled(SERVERS))
+@pytest.mark.parametrize("command", sampled(SERVERS, full=1))
 def test_a_worker_orders_concurrently_and_keeps_its_deadline(command, scheme, tmp_path, request):
     """Each order has one attempt, and no two processes share a connection."""
     (tmp_path / "application.py").write_text(APPLICATION)

@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.repository import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 PROJECT = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]'
 BACKEND = """import shutil

@@ -29,7 +29,7 @@ def build(folder: Path) -> list[Path]:
     return sorted(target.iterdir())
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_package_sells_where_there_is_no_checkout(tmp_path: Path) -> None:
     """It has the same bytes each time. In a new environment its commands run a store, and
     the Python of the README buys in it."""

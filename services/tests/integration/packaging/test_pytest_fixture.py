@@ -85,7 +85,7 @@ def test_only_the_chosen_responses_are_lost(emporium_store, backend):
         pass
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.usefixtures("backend")
 def test_tokens_are_enforced(emporium_store):
     """Each token has its rank."""
@@ -109,7 +109,7 @@ def test_tokens_are_enforced(emporium_store):
     assert [allowed(each) for each in tokens] == [0, 1, 2, 3]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_clients_manual_runs_in_a_private_shop(emporium_store, backend, monkeypatch):
     """Each example ends with a confirmed order."""
     monkeypatch.setenv("SELL_TOKEN", emporium_store.sell_token)
@@ -127,7 +127,7 @@ def test_many_workers_get_distinct_ports():
     assert len({port for found in shops for each in found for port in each.ports}) == 64 * 9
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_bad_setting_is_named(tmp_path, monkeypatch):
     """The failed start leaves no data."""
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
@@ -136,7 +136,7 @@ def test_a_bad_setting_is_named(tmp_path, monkeypatch):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_hold_expires_without_a_fork_server(monkeypatch, request):
     """Only Linux has a fork server."""
     monkeypatch.setattr("emporium.local.forks.server_for", lambda *_: None)
@@ -144,7 +144,7 @@ def test_a_hold_expires_without_a_fork_server(monkeypatch, request):
     assert request.getfixturevalue("emporium_store").expire_hold(hold.number).state == "expired"
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_guide_runs_under_xdist_despite_a_developers_settings(tmp_path):
     """No data remains."""
     example, override = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)
@@ -156,7 +156,7 @@ def test_the_guide_runs_under_xdist_despite_a_developers_settings(tmp_path):
     assert not list(tmp_path.glob("emporium-*"))
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_other_test_runs_import_neither_server_nor_client(tmp_path):
     """The plugin loads only the package's table of aliases."""
     code = """
@@ -169,7 +169,7 @@ def test():
     assert_passes(start_pytest(tmp_path, code))
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_nothing_survives_a_sigkill_of_pytest(tmp_path):
     """The shop also ends if a backend that the test forked is still running."""
     code = """

@@ -30,7 +30,7 @@ def lose_and_restore(store, source):
     assert store.run("restore", str(source)).returncode == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_old_backup_does_not_sell_archived_seats_again(store, tmp_path):
     """Not even after it has run with another archive. The current backup does sell."""
     early, late = (str(tmp_path / name) for name in ("early.backup", "late.backup"))
@@ -55,7 +55,7 @@ def test_an_old_backup_does_not_sell_archived_seats_again(store, tmp_path):
     assert_stopped(1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_restored_store_does_not_start_beside_its_original(store, tmp_path):
     """It replaces the original once that has stopped, and the original then sells no more."""
     (tmp_path / "second").mkdir()
@@ -106,8 +106,8 @@ class Operator:
         assert self.store.run(*words).returncode == 0
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", sampled(range(4)))
+@pytest.mark.full
+@pytest.mark.parametrize("seed", sampled(range(4), full=1))
 def test_random_acts_of_an_operator(store, seed):
     """After each, the store either has every order or sells nothing, and the remedy works."""
     store.close()

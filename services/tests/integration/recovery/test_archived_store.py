@@ -69,7 +69,7 @@ def restore_replica(source, data, *words, peers="127.0.0.1:1"):
     return restore_replica_module.main([str(source), *usual, *words])
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_store_is_ready_only_once_its_frontends_know_of_the_claim(tmp_path):
     """Until then, they reject confirmations. Here the replicas report every two seconds."""
     (tmp_path / "sitecustomize.py").write_text(
@@ -80,7 +80,7 @@ def test_a_store_is_ready_only_once_its_frontends_know_of_the_claim(tmp_path):
         assert call(sender(store), "GET /v1/cluster")["health"]["selling"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
     """The restored store goes on archiving, and is the one that survives the next loss."""
     data, archive, items = (tmp_path / name for name in ("data", "archive", "items.csv"))
@@ -115,7 +115,7 @@ def test_until_undoes_an_import_that_wrecked_the_prices(tmp_path, run):
         assert run("export", tmp_path / "before", "--data", data) == items
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatch):
     """The lag shows meanwhile. Then each catalog replica restores for itself, as its pod would."""
     if not s3_server.available():
@@ -151,7 +151,7 @@ def test_sales_go_on_without_the_bucket_and_the_leader(tmp_path, run, monkeypatc
     assert restore_replica(tmp_path / "no-archive", data / "replicas/catalog-0") == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_archive_that_lags_rolls_back_no_surviving_volume(tmp_path, run, monkeypatch):
     """One catalog volume is lost while its peers are down, then the order group, then the whole
     catalog."""
@@ -259,7 +259,7 @@ def test_leftover_restore_values_undo_nothing(tmp_path, run):
     assert placed_backup(data, "catalog").ledger_length == 7
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_down_archives_every_acknowledged_order(tmp_path, run):
     """The frontends go on selling while they drain."""
     data, archive, numbers = tmp_path / "data", tmp_path / "archive", []
@@ -282,7 +282,7 @@ def test_down_archives_every_acknowledged_order(tmp_path, run):
         assert restored(objects, tmp_path).ledger.orders >= max(numbers)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_restored_catalog_is_ready_once_the_order_group_has_its_ledger(tmp_path):
     """Nothing sells before that, so `helm install --wait` must not return."""
     plan = temporary_plan({"frontend": 1, "catalog": 1, "order": 1}, edition="shop")
@@ -364,7 +364,7 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
     assert placed_backup(folder.replica("catalog-0"), "catalog").ledger_length == 2
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_status_and_down_do_not_import_the_archive():
     """The import would slow them down."""
     program = (
@@ -439,7 +439,7 @@ def test_a_failing_archiver_is_ready_only_if_no_other_works(tmp_path, silent_ms)
     assert state.exists() == bool(silent_ms)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("fault", ["lost target", "killed up"])
 def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
     """The first check has finished before."""
@@ -459,7 +459,7 @@ def test_down_says_what_the_archive_lacks(tmp_path, run, fault):
         assert "3 ledger rows" in run("down", "--data", data, code=1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_down_fails_if_the_archive_vanished_after_the_last_change(tmp_path, run):
     """`down && rm -rf data` would delete the only copy."""
     data, archive = tmp_path / "data", tmp_path / "archive"

@@ -65,7 +65,7 @@ def test_the_time_of_a_released_backup_has_a_zone(fixture, tmp_path, run):
     assert times_in(run("restore", tmp_path / "backup", "--data", tmp_path / "new"))
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_previous_release_reads_a_new_backup(backup):
     """A rollback may need it."""
     assert "checksum" in json.loads(backup.read_text().partition("\n")[0])

@@ -19,7 +19,7 @@ from tests.support.processes.faulty_store import CATALOGS, NODES, ORDERS, REPLIC
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("FAULT_SEEDS", "26 37").split())
 FAULTS = ["rollback", "syncs", "cut", "kill", "clock", "rollback"]
@@ -140,7 +140,7 @@ def inject(store, buyer, fault, random):
 
 @pytest.mark.parametrize(
     ("seed", "archived"),
-    sampled([(seed, seed % 3 > 0) for seed in range(FIRST_SEED, LAST_SEED + 1)]),
+    sampled([(seed, seed % 3 > 0) for seed in range(FIRST_SEED, LAST_SEED + 1)], full=2),
 )
 def test_random_faults(store, seed):
     """The verdicts are true after each fault, and the remedies lose no order that a disk had."""
@@ -180,7 +180,6 @@ def test_a_bad_disk_needs_no_operator(store):
     assert store.sold <= store.orders()
 
 
-@pytest.mark.long
 def test_untrusted_journals_wait_for_a_leader(store):
     """Without a leader nothing is quarantined, and the remedy returns every order."""
     with store.stopped(*REPLICAS):
@@ -204,7 +203,6 @@ def test_the_only_copy_survives_a_rolled_back_majority(store):
     assert original <= store.orders()
 
 
-@pytest.mark.long
 def test_the_only_copy_survives_if_the_majority_halts(store):
     """The intact node has the later epochs. Nothing sells until the remedy."""
     original = store.roll_back_a_majority(later_epochs=False)
@@ -215,7 +213,6 @@ def test_the_only_copy_survives_if_the_majority_halts(store):
     assert original <= store.orders()
 
 
-@pytest.mark.long
 def test_a_store_reopens_without_a_faulty_follower(tmp_path):
     """`up` restarts it until its disk works again."""
     with closing(FaultyStore(tmp_path)) as store:

@@ -185,7 +185,7 @@ def order_everything(store):
     assert all(item.stock == (item.capacity or item.initial) for item in items.values())
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("recover", [forced, archived])
 @pytest.mark.parametrize("seed", sampled(range(80)))
 def test_a_ledger_that_is_cut_at_any_row_recovers_and_sells(tmp_path, seed, recover):

@@ -230,7 +230,7 @@ def test_copy_in_a_pod_is_whole_if_the_replica_stops_meanwhile(tmp_path, monkeyp
     assert read_journal(tmp_path / "copy")[0].problems == ()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
     """A symbolic link or a renamed directory is still the original."""
     original, copy = StoreFolder(tmp_path / "data"), StoreFolder(tmp_path / "copy")
@@ -253,8 +253,8 @@ def test_commands_on_a_copy_leave_the_original_alone(tmp_path, run):
     assert not original.root.exists()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("catalogs", [pytest.param(1, marks=pytest.mark.long), 3])
+@pytest.mark.full
+@pytest.mark.parametrize("catalogs", [pytest.param(1, marks=pytest.mark.full), 3])
 def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
     """Neither the automatic restart nor the next `up` serves the initial stock."""
     folder = StoreFolder(tmp_path / "data")
@@ -275,7 +275,7 @@ def test_deleted_store_waits_for_a_restore(tmp_path, run, catalogs):
         assert "2 sales" in run(folder, "backup", tmp_path / "backup")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_status_shows_a_ledger_mismatch(tmp_path, run, capsys):
     """All processes are up, but the catalog lacks a recorded sale."""
     folder = StoreFolder(tmp_path / "data")

@@ -16,7 +16,7 @@ from emporium.local.readiness import status_of, wait_until_answers
 from tests.support import level_3
 from tests.support.in_process import run_here
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(300)]
 
 
 @pytest.fixture
@@ -79,7 +79,6 @@ def test_export(store, tmp_path):
     assert read("catalog0/catalog.csv")[-2].items() >= ticket.items()
 
 
-@pytest.mark.acceptance
 def test_restore(store, tmp_path, capsys):
     """Discarding a cancellation needs confirmation, and invalidates later cursors."""
     send, file = level_3.sender(store), tmp_path / "backup"
@@ -96,7 +95,6 @@ def test_restore(store, tmp_path, capsys):
     level_3.call(send, f"GET /v1/events?after={later}", 410)
 
 
-@pytest.mark.acceptance
 def test_lost_disks(store):
     """A rebuilt replica becomes the only source of a new catalog, which rebuilds the orders."""
     store.lose_disk("catalog-2")
@@ -112,7 +110,6 @@ def test_lost_disks(store):
     start_and_check(store)
 
 
-@pytest.mark.acceptance
 def test_a_catalog_behind_the_orders(store):
     """The only surviving catalog replica has missed an order and its cancellation."""
     send = level_3.sender(store)

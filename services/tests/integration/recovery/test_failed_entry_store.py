@@ -17,7 +17,7 @@ from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("role", sampled(MACHINES))
 def test_the_store_returns_with_every_acknowledged_order(tmp_path, monkeypatch, capsys, role):
     """The bug is still present afterwards."""

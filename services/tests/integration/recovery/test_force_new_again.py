@@ -75,7 +75,7 @@ def test_a_used_or_unreadable_state_prevents_a_rebuild(tmp_path, capsys, spoil):
     assert data_files(folder) == before
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("placed", [False, True])
 def test_an_interrupted_run_without_catalog_journals(tmp_path, monkeypatch, placed):
     """Neither the only placed state is lost, nor does a rebuild block its own completion."""

@@ -50,7 +50,7 @@ def write_survivors(folder):
     return history
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("interruptions", sampled([1, 2]))
 def test_an_interruption_at_any_rename(tmp_path, monkeypatch, interruptions):
     """The store is either unchanged or blocked, and the last run loses nothing."""

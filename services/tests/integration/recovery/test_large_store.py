@@ -27,7 +27,7 @@ SALES = int(os.environ.get("LARGE_STORE_SALES", "75000"))
 COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
 PATIENCE_S = 120.0 + SALES / 1_000
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(int(8 * PATIENCE_S))]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(int(8 * PATIENCE_S))]
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ def print_duration(what: str, began: float) -> None:
     sys.stderr.write(f"{SALES} sales: {what} after {time.monotonic() - began:.1f} s\n")
 
 
-@pytest.mark.parametrize("count", [20_000, pytest.param(100_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [20_000, pytest.param(100_000, marks=pytest.mark.release)])
 def test_a_shop_of_very_many_items_lists_them_in_pages(count) -> None:
     """A topic with more items than fit into one message can be listed, searched and bought from."""
     title = "x" * (MAXIMUM_BODY_BYTES // count)

@@ -350,7 +350,7 @@ def test_a_rolled_back_order_group_can_register_again(folder):
     assert isinstance(catalog.apply(2, wire.encode(register)).fact, OrdersRegistered)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_interrupted_replacement_of_both_groups(tmp_path, monkeypatch):
     """The store is unchanged or blocked, and the same command finishes both groups."""
     rich, poor = two_histories()

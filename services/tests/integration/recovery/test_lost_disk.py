@@ -82,7 +82,7 @@ def comes_back(cluster: LocalCluster) -> None:
     assert all(found.passed for found in compare_running(cluster.launcher))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_replica_copies_the_rows_that_it_has_lost(cluster: LocalCluster) -> None:
     """It gets the old ones by a copy, the new ones as always: also after it was killed in the
     middle of the copy."""
@@ -93,7 +93,7 @@ def test_a_replica_copies_the_rows_that_it_has_lost(cluster: LocalCluster) -> No
     comes_back(cluster)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_replica_that_starts_before_the_others_copies_the_rows(cluster: LocalCluster) -> None:
     """It finds no source at first, and can't know whether the group is new."""
     cluster.kill_all(OTHERS)

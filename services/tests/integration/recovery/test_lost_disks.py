@@ -17,7 +17,7 @@ SEATS, SOLD = 5, 3
 SEAT = {"item": "gala", "quantity": 1}
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_no_archived_seat_sells_again_after_the_loss_of_all_disks(tmp_path, run):
     """Nothing stops gracefully, and the item file with the initial stock is passed again."""
     folder, items = StoreFolder(tmp_path / "sale"), tmp_path / "items.csv"

@@ -52,7 +52,7 @@ def assert_only_reads(store):
     return status.stdout
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_archive_stops_a_rolled_back_machine_until_it_is_restored(machine):
     """From its first request on, and also after a restart without the archive."""
     machine.up()
@@ -94,7 +94,7 @@ def files_of(store):
     }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_restore_shows_the_orders_that_it_adds_and_asks(machine):
     """Until the operator agrees, neither it nor `--if-exists` changes a file."""
     before = files_of(machine)
@@ -109,7 +109,7 @@ def test_a_restore_shows_the_orders_that_it_adds_and_asks(machine):
     assert machine.orders() == machine.sold
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
     """It keeps its stock and price, and goes on archiving and restarting."""
     with closing(FaultyStore(tmp_path, archived=True, size=1)) as store:
@@ -145,7 +145,7 @@ def test_the_real_store_survives_a_rehearsal_on_a_clone(tmp_path):
         assert store.orders() == store.sold
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_restore_if_exists_leads_to_the_owners_history(machine):
     """After a second return to the snapshot, that is the history of the restored store."""
     for _ in range(2):
@@ -160,7 +160,7 @@ def test_restore_if_exists_leads_to_the_owners_history(machine):
         machine.close()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_archive_stops_sales_only_once_it_is_reachable(machine):
     """An operator then resumes them, which also outlasts a restart."""
     unmounted = machine.archive.rename(machine.root / "unmounted")
@@ -181,7 +181,7 @@ def test_an_archive_stops_sales_only_once_it_is_reachable(machine):
     assert not machine.has_proof()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_outdated_copy_sells(machine, tmp_path):
     """It runs without the archive of its original."""
     (tmp_path / "copy").mkdir()
@@ -193,7 +193,7 @@ def test_an_outdated_copy_sells(machine, tmp_path):
             copy.close()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("witness", NODES[0])
 def test_an_intact_replica_stops_sales_until_an_operator_resumes_them(tmp_path, witness):
     """Neither its death, a failover nor a restart does. It then rejoins, and keeps its orders."""

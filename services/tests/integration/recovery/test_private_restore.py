@@ -55,7 +55,7 @@ def restores_private(run, tmp_path_factory):
     return restore
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.local
 def test_the_replicas_pass_the_setting_on(objects, tmp_path, run, restores_private):
     """As in the chart and Compose, neither the archiver nor `backup` has a settings.json."""

@@ -236,7 +236,7 @@ def test_a_pod_decides_again_only_if_it_never_had_a_group(archive, tmp_path, eve
     assert pod(archive.url, data) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.usefixtures("archive")
 @pytest.mark.parametrize("kind", [s3_server.DEFAULT, "minio"])
 def test_only_an_empty_listing_of_a_bucket_is_a_first_start(tmp_path, monkeypatch, kind):

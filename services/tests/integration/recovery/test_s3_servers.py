@@ -14,7 +14,7 @@ from tests.integration.recovery.test_archived_store import running
 from tests.support.level_3 import expect_everything_kept, sender, use_everything
 from tests.support.processes import s3_server
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 
 @pytest.fixture(scope="module", params=s3_server.SERVERS)

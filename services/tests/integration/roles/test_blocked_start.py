@@ -17,7 +17,7 @@ from emporium.local.readiness import get_body
 from tests.support.processes.up_process import SERVICES
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 COUNTS = {"frontend": 1, "cache": 1, "catalog": 3, "order": 1}
 

@@ -19,7 +19,7 @@ DIVERGING = (
     str(Path(__file__).parents[2] / "support/processes/diverging_replica.py"),
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture
@@ -55,7 +55,6 @@ def status_shows(cluster, run):
     return wait
 
 
-@pytest.mark.acceptance
 def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, status_shows):
     """Only its stock differs at first. Then it sells a unit that the other replicas lack."""
     with Client(cluster.frontends(), token=cluster.operator_token()) as client:
@@ -77,7 +76,6 @@ def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, statu
         assert client.get(f"/v1/orders/{sold.number}?read=local")["item"] == "4"
 
 
-@pytest.mark.long
 def test_rebuilding_the_replica_clears_the_alarm(cluster, status_shows):
     """This is the procedure in docs/operating/recovery.md. The replica follows, because a leader's
     wrong item change would reach the orders' ledger."""

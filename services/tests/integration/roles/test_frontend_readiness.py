@@ -14,7 +14,7 @@ from emporium.local.readiness import get_json, status_of
 from tests.support.shared_store import repaired
 from tests.support.waiting import eventually, never
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 
 FRONTENDS = ("frontend-0", "frontend-1")
 CATALOG, ORDER = ([f"{role}-{each}" for each in range(3)] for role in ("catalog", "order"))

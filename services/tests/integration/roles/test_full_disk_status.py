@@ -12,7 +12,7 @@ from tests.support.processes.faulty_store import FaultyStore
 from tests.support.waiting import eventually
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.timeout(300)
 def test_a_sale_fills_the_only_disk(tmp_path):
     """The dead replicas cannot report that, or even log it."""

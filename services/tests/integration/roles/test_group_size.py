@@ -22,7 +22,7 @@ from tests.support.waiting import eventually
 COUNTS = {"frontend": 2, "catalog": 3, "order": 3}
 CLIENTS = 2
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(420)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(420)]
 
 
 class Load:
@@ -37,7 +37,7 @@ class Load:
     def _buy(self) -> None:
         store = Store(self._frontends)
         try:
-            while not self._ended.wait(0.02):
+            while not self._ended.wait(0.1):
                 self.results.append(store.buy(LOAD_ITEMS[0]))
         finally:
             store.close()

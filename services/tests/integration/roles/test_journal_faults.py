@@ -180,7 +180,7 @@ def test_killed_in_the_middle_of_writes_nothing_acknowledged_is_lost(
     assert len(writer.acknowledged) >= 20 * kills
 
 
-@pytest.mark.parametrize("checks", [8, pytest.param(30, marks=pytest.mark.long)])
+@pytest.mark.parametrize("checks", [8, pytest.param(30, marks=pytest.mark.release)])
 def test_check_beside_a_running_process_doesnt_disturb_it(tmp_path: Path, checks: int) -> None:
     """Repeated checks while a process writes: each whole, and the process goes on."""
     writer = Writer(tmp_path / "data")

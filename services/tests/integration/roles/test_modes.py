@@ -21,6 +21,7 @@ from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.local.folder import StoreFolder
 from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
+from tests.support.load import LIGHT_LOAD
 from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually, never
 
@@ -94,7 +95,7 @@ def buying(customers: list[Customer]) -> Iterator[None]:
         assert all(each.result() for each in trades)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_no_customer_notices_a_switchover(
     cluster: LocalCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -129,7 +130,7 @@ def test_no_customer_notices_a_switchover(
     assert switch_over("order", 2) == 0  # as the next tests expect
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_frontends_pick_the_greatest_id_and_no_customer_notices(cluster: LocalCluster) -> None:
     """`kill order-2`: 1 leads. `start order-2`: it gets the orders that it missed, then the
     leadership."""
@@ -150,18 +151,18 @@ def test_frontends_pick_the_greatest_id_and_no_customer_notices(cluster: LocalCl
     assert "resync,1" in cluster.logs("order-2")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_frontends_that_contradict_each_other_or_die_harm_nothing(
     cluster: LocalCluster, tmp_path: Path
 ) -> None:
     """Scenarios 17 and 18: no second leader, and one without any frontend."""
     names = ["two-frontends", "frontends-gone"]
-    options = Options(purchases=60, before=20, during=20)
+    options = Options(purchases=60, before=20, during=20, load=LIGHT_LOAD)
     report = runner.run(cluster, names, tmp_path, lambda _line: None, options)
     assert report.passed, report.to_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_group_keeps_its_mode_and_a_restored_one_gets_another(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

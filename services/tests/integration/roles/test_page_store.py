@@ -67,9 +67,9 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
 
 
 @pytest.mark.parametrize(
-    "number", [9, *(pytest.param(each, marks=pytest.mark.long) for each in (12, 15, 16, 11))]
+    "number", [9, *(pytest.param(each, marks=pytest.mark.release) for each in (12, 15, 16, 11))]
 )
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -> None:
     """A group loses its leader while four clients buy; every frontend knows of it."""
     shop.ask("POST", f"/v1/scenarios/{number}?reading_ms=0")
@@ -91,7 +91,7 @@ def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -
     eventually(lambda: shop.changes(0) == shop.changes(1), "both frontends have the same history")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_cut_link_is_seen_and_healed(shop: Shop) -> None:
     """From a terminal; the frontends show it."""
     shop.run("cut", "order-2", "order-1")
@@ -119,7 +119,7 @@ def test_a_slow_disk_is_seen_and_healed(shop: Shop) -> None:
     eventually(lambda: not faults(), "the disk is healed")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_shop_from_a_terminal(shop: Shop) -> None:
     """Items, orders, load and restock as JSON."""
     figures = shop.run("load", "--clients", "2", "--p", "1", "--seconds", "2")

@@ -130,7 +130,7 @@ def check_metrics(folder: StoreFolder) -> None:
             assert (sales.name, sales.value) == ("emporium_sales_total", 1.0)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: StoreFolder) -> None:
     """The store sells without its primary, which comes back as a voter with all sales."""
     up = start_up(folder, COUNTS)
@@ -168,7 +168,7 @@ def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: Stor
     run_here("verify", *data)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_restart_restore_and_force_new(
     start_up: StartUp, folder: StoreFolder, tmp_path: Path
 ) -> None:
@@ -209,7 +209,7 @@ def test_restart_restore_and_force_new(
     run_here("verify", "--data", str(restored.root))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_local_cluster_leaves_nothing() -> None:
     """The adapter for scenarios injects every fault, and stops all processes at the end."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as cluster:

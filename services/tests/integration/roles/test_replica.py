@@ -236,7 +236,7 @@ def test_two_lost_disks_of_three_are_seen_at_every_replica(tmp_path: Path) -> No
         assert float(gauge.split()[-1]) == 0
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_primary_that_cannot_be_heard_is_replaced(tmp_path: Path) -> None:
     """A one-way cut set by the operator, and healed."""
     with running(tmp_path) as group:

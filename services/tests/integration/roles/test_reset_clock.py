@@ -25,7 +25,7 @@ def ahead_s(text):
     return datetime.fromisoformat(text).timestamp() - time.time()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     """It begins at level 6, with a hold of an hour. A backup and its archive have the new time."""
     data, old, archive, config = (tmp_path / name for name in ("data", "old", "archive", "config"))
@@ -68,7 +68,7 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
             run("buy", "ticket")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_store_that_is_ahead_reports_it_until_it_is_reset(tmp_path, run):
     """It starts a year ahead, with the default options and a hold of an hour."""
     data, archive, config = (tmp_path / name for name in ("data", "archive", "config"))

@@ -166,7 +166,7 @@ def test_sigterm_transfers_the_leadership_while_the_replica_still_answers(tmp_pa
         assert sorted(said, key=lines.index) == said
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_frontend_stays_open_for_a_while_after_sigterm(tmp_path: Path) -> None:
     """Clients that don't know yet are answered."""
     with served(tmp_path, "frontend", STUB_DRAIN_MS="4000") as frontend:
@@ -178,7 +178,7 @@ def test_a_frontend_stays_open_for_a_while_after_sigterm(tmp_path: Path) -> None
         assert frontend.wait() == 0
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_frontend_without_replicas_stops_at_once(tmp_path: Path) -> None:
     """It answers a waiting request with 503, and waits for neither its deadline nor the drain."""
     (tmp_path / "long_drain.py").write_text(
@@ -213,7 +213,7 @@ def test_sigterm_is_handled_during_the_imports(tmp_path: Path) -> None:
         assert role.wait() == 128 + signal.SIGTERM
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_role_starts_with_garbage_collection_and_without_the_item_reader(tmp_path: Path) -> None:
     """Collection is off only during the first imports, and the large reader is loaded on demand."""
     edition = tmp_path / "garden"

@@ -60,7 +60,7 @@ def test_more_connections_than_descriptors_end_nobody(tmp_path: Path, words: byt
         assert role.process.poll() is None
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("words", sampled([LARGE_RESPONSE, b"X\r\n\r\n"]))
 def test_who_takes_no_answer_keeps_nobody_out(tmp_path: Path, words: bytes) -> None:
     """Neither while the answer waits for it, nor while its connection closes: the one that has

@@ -14,10 +14,9 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.local import processes
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
-@pytest.mark.acceptance
 def test_status_names_a_cut_link_and_fails_only_when_sales_stop(capsys):
     """The single order replica first loses a catalog follower, and then the whole catalog."""
     with LocalCluster.fresh({"frontend": 1, "catalog": 3, "order": 1}, cache_mode="off") as store:

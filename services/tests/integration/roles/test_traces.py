@@ -62,7 +62,7 @@ def buy(url: str, number: int, flags: str) -> None:
     assert answer.headers["X-Request-Id"] == f"{TRACE}{number}"
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_trace_of_a_purchase(collector: Collector, store: tuple[str, StoreFolder]) -> None:
     """It has the spans of frontend, order and catalog, of the entries of both logs and of the cache
     that drops its copy; a purchase that its caller doesn't sample has none. Log lines name both."""

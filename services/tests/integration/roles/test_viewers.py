@@ -133,7 +133,7 @@ def test_far_more_viewers_than_threads_see_what_happens(store: Launcher) -> None
     eventually(lambda: (status_of(frontend) or {}).get("viewers") == 0, "nobody looks any more")
 
 
-@pytest.mark.long
+@pytest.mark.full
 def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
     """Its places are free when it takes nothing any more. When it returns it is told what it has
     missed."""
@@ -151,7 +151,7 @@ def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
             assert (status_of(frontend) or {}).get("viewers") == OTHERS
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_viewers_get_a_clean_end_when_the_frontend_leaves(store: Launcher) -> None:
     """The last chunk of a whole answer, at SIGTERM, and no process that waits for them."""
     (frontend,) = store.plan.of("frontend")

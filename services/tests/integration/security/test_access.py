@@ -298,11 +298,11 @@ def fill(frontend, token):
     ("name", "faults", "settings"),
     [
         ("shop", False, {"PRIVATE": "false"}),
-        pytest.param("shop", True, {}, marks=pytest.mark.slow),
-        pytest.param("bookstore", False, {}, marks=pytest.mark.slow),
-        pytest.param("toys", False, RESTRICTED | {"DIALECT": "003"}, marks=pytest.mark.slow),
-        pytest.param("bookstore", False, RESTRICTED, marks=pytest.mark.long),
-        pytest.param("stocks", False, {}, marks=pytest.mark.long),
+        pytest.param("shop", True, {}, marks=pytest.mark.full),
+        pytest.param("bookstore", False, {}, marks=pytest.mark.full),
+        pytest.param("toys", False, RESTRICTED | {"DIALECT": "003"}, marks=pytest.mark.full),
+        pytest.param("bookstore", False, RESTRICTED, marks=pytest.mark.full),
+        pytest.param("stocks", False, {}, marks=pytest.mark.full),
     ],
 )
 def test_every_route_with_every_credential(name, faults, settings):
@@ -336,7 +336,7 @@ def test_every_route_with_every_credential(name, faults, settings):
         check_logs_and_metrics(store, {CUSTOMER, *rules.secret_keys, *tokens.values()})
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_empty_shop_is_healthy_and_its_hints_work():
     """The health checks place no order, so the hint's order is the first."""
     with LocalCluster.fresh(COUNTS, edition="shop", cache_mode="frontend", faults=False) as store:

@@ -39,7 +39,7 @@ def folder(tmp_path):
     return StoreFolder(data)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_store_without_a_plain_port_sells_and_is_archived(folder, tmp_path, monkeypatch, request):
     """The archiver has only its own token. A wrong CA or name is an error, and buys nothing."""
     archive, ca = str(new_archive(tmp_path / "archive")), str(folder.root / "https-ca.crt")
@@ -107,7 +107,7 @@ def test_up_rejects_what_cannot_work(up, folder, monkeypatch, capsys):
     assert "PLAIN_HTTP" in error()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_up_serves_https_also_after_restarts(up, folder, tmp_path, monkeypatch):
     """It remembers the files, but a backup does not. `--data` ignores the CA variable."""
     (words, port), data = up, f"--data={folder.root}"

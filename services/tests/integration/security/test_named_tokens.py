@@ -209,7 +209,7 @@ def test_no_line_is_sampled_and_queued_writes_count_once(store):
     assert not store.audit(name="busy", message="started")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_crash_does_not_hide_a_write(store):
     """The frontend dies while the catalog has not answered."""
     token, launcher = store.add("crash", "manage"), store.cluster.launcher
@@ -225,7 +225,7 @@ def test_a_crash_does_not_hide_a_write(store):
     assert (line["item"], line["field.price"], line["outcome"]) == ("c", "7", "unknown")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_course_routes_that_write_with_get_and_fail_with_200(run):
     """The outcome is that of the change."""
     with fresh("bookstore") as cluster:

@@ -50,14 +50,14 @@ def check_route(endpoint, method, rule, read_token):
                 assert status in (401, 404), case
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     "edition",
     [
         "shop",
-        pytest.param("bookstore", marks=pytest.mark.slow),
-        pytest.param("toys", marks=pytest.mark.long),
-        pytest.param("stocks", marks=pytest.mark.long),
+        pytest.param("bookstore", marks=pytest.mark.full),
+        pytest.param("toys", marks=pytest.mark.release),
+        pytest.param("stocks", marks=pytest.mark.release),
     ],
 )
 def test_every_route_needs_a_token(edition, tmp_path):
@@ -99,7 +99,7 @@ def shop():
         yield store
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_health_ports_show_no_item_or_order(shop):
     """They need no token, so they have only totals."""
     with Client(shop.frontends(), token=shop.operator_token()) as staff:
@@ -114,7 +114,7 @@ def test_health_ports_show_no_item_or_order(shop):
         assert "8765432" not in text
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_revocation_ends_a_cluster_stream(shop, run):
     """It ends long before its usual lifetime."""
     data, (frontend,) = f"--data={shop.folder.root}", shop.launcher.plan.of("frontend")
@@ -146,7 +146,7 @@ def test_a_private_store_has_a_format_that_old_releases_reject(tmp_path):
     assert not is_fenced("store")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_commands_work_and_a_restored_store_stays_private(tmp_path, run):
     """No `up` has --private."""
     config, backup = tmp_path / "config", tmp_path / "backup.json"

@@ -100,7 +100,7 @@ class Crowd:
             self._come(selector, *stranger)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_store_with_few_descriptors_sells_among_strangers(tmp_path: Path) -> None:
     """No process ends, probes are answered, a killed frontend and a killed replica come back."""
     config = tmp_path / "config"

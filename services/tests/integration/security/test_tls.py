@@ -26,7 +26,7 @@ SERVES_S = 30.0
 pytestmark = needs_openssl
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path: Path) -> None:
     """After a change of authority, old processes and a new one know each other. A catalog replica
     with a frontend's certificate is kept out, and the others sell."""
@@ -60,7 +60,7 @@ def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path
         store.close()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_order_ends_a_poll_over_https_and_stays_off_the_health_ports(tmp_path: Path) -> None:
     """Those ports are always plain."""
     certificate, key, ca = Authority(tmp_path / "ca", strict=True).files("all")

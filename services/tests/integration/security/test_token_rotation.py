@@ -18,7 +18,7 @@ ITEMS = "id,price,stock\nticket,45,1000000\n"
 NEW = "a-new-sell-token-0123456789"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_restart_adds_the_manage_token_to_an_existing_store():
     """The data directory of 0.2.0 lacks the file."""
     with LocalCluster.fresh(
@@ -32,7 +32,7 @@ def test_a_restart_adds_the_manage_token_to_an_existing_store():
         assert main(["upgrade", "status", *remote]) == 1
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_no_order_fails_while_the_sell_token_is_rotated():
     """A backend orders throughout, and a command that reads the file works at every stage."""
     with (

@@ -12,7 +12,7 @@ from tests.support.processes.ticket_shop import TicketShop, kill_leader, tickets
 from tests.support.waiting import eventually
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.timeout(600)
 def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, capsys):
     """Cy and Di pay the original amounts after the cancellation."""

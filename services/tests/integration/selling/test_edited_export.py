@@ -87,7 +87,7 @@ def shop(store):
     return Shop(*store)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("without", [(), ("title", "held", "price", "capacity", "uses")])
 def test_only_edited_cells_are_applied(shop, without):
     """Reformatting and deleting columns are not edits."""
@@ -223,7 +223,7 @@ def test_rooms_are_swapped_in_one_step(shop, monkeypatch):
     assert shop.load() == {mug: {"stock": 11}}
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_both_commands_write_an_editable_file(shop, tmp_path):
     """Each file has every item, and can start a store."""
     shop.add("hall", capacity=5)

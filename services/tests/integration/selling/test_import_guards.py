@@ -9,7 +9,7 @@ from emporium.core.contracts.rules.attributes import OCCUPANCY_LEVEL
 from emporium.core.replication.feature_levels import levels
 from tests.support.in_memory.staff_desk import Desk
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 GOODS = "sku,title,price,stock\ngig,Gig 12 May,1,10\nmug,Mug,10,10\ntea,日本,10,40"
 ROOMS = "sku,price,capacity\nbig,1,100\nsmall,1,40"
 TICKETS = "sku,price,stock,uses\njazz,20,500,big:1\nrock,20,500,small:1"

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.in_memory.staff_desk import Desk
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 ITEMS = """sku,title,price,stock,capacity,uses
 sat,"Hall, Saturday",,,40,
 sun,"Hall, Sunday",,,40,

@@ -10,7 +10,7 @@ from tests.support.in_memory.staff_desk import Desk
 from tests.support.processes.up_process import config_text, run_apart
 from tests.unit.cli.up.test_up_arguments import requested
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 ITEMS = """sku,price,stock,capacity,uses,limit_per_customer,sale_ends_at
 hall,,,10,,,
 seat,45,,,hall,,

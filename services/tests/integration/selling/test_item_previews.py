@@ -130,7 +130,7 @@ def sells_exactly(desk, name, units):
         desk.client.cancel(desk.client.place_order({name: units}).number)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("seed", sampled(range(12), 1))
 def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
     """Three equal stores get the same orders, and the same changes in three ways."""

@@ -73,7 +73,7 @@ def _page(poll):
     return json.load(response)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_hundreds_of_polls_leave_room_for_a_purchase(cluster, store):
     """They all get its event, and a connection can then poll again until its wait ends."""
     with _polls(cluster, _end_of_feed(store), POLLS) as polls:
@@ -133,7 +133,7 @@ def test_shutdown_ends_polls_with_an_empty_page(cluster, store):
         assert [_page(poll) for poll in polls] == [{"events": [], "next": cursor}] * 50
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_restore_invalidates_only_the_cursors_after_the_backup(tmp_path):
     """They stay invalid while the ledger is shorter, as long, and longer than before."""
     counts, backup = {"frontend": 1, "catalog": 1, "order": 1}, str(tmp_path / "backup")

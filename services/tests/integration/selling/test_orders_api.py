@@ -193,7 +193,7 @@ def test_a_customers_orders_are_paged_and_not_public(api):
     assert api(200, "GET ledger?limit=1", public=True)["orders"] == [masked]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
     """The store has the default body limit."""
     ids, price = [f"{number:064}" for number in range(2_000)], 10**8
@@ -213,7 +213,7 @@ def test_the_largest_requests_fit_and_larger_ones_name_the_limit(api):
         assert limit in api(status, route, body)["detail"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_used_items_appear_in_the_feed_and_in_rejections_but_not_in_orders(api):
     """Also through the edition's route, and in cached reads of the used item."""
     hall = api.item(stock=3)
@@ -298,7 +298,7 @@ def test_the_sdk_reports_windows_replacements_and_conditions(api):
     includes(api(400, f"POST orders/{new.number}/confirm", {"if_state": "held"}), field="if_state")
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_only_a_local_read_returns_an_order_without_the_catalog():
     with LocalCluster.fresh(COUNTS, cache_mode="off", settings=PATIENT) as cluster:
         api = Api(cluster)
@@ -353,7 +353,7 @@ def test_a_customers_orders_are_private_in_every_report(api):
     assert [api(200, "GET access", public=n)["token"] for n in (True, False)] == [None, "operator"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_pages_of_the_csv_export_join_into_one_safe_file(api):
     """A spreadsheet sees neither a formula nor a number in a customer or an item id."""
     item, customer = api.item(item=f"00{uuid.uuid4().int}", price=150, stock=999), '=A1;@x,"y"'

@@ -40,7 +40,7 @@ def running(tmp_path, catalog, *words):
         up.close(list(left.keys().values()) if left else [])
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_shop_export_sells_through_a_failover_and_exports_again(tmp_path):
     """Titles, topics and prices survive the whole way."""
     (tmp_path / "items").write_text(EXPORT, "utf-8")
@@ -59,7 +59,7 @@ def test_a_shop_export_sells_through_a_failover_and_exports_again(tmp_path):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("text", [AMBIGUOUS, "init,1,3,1,art,Käse\n"])
 def test_an_existing_store_starts_with_an_invalid_item_file_and_its_settings(tmp_path, text):
     """Earlier releases accepted ambiguous lines and Windows-1252, so a store may have them."""
@@ -85,7 +85,7 @@ def test_an_invalid_file_loads_nothing(tmp_path, capsys):
     assert list(tmp_path.iterdir()) == [items]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_new_replica_exits_on_an_invalid_file(tmp_path):
     """It reads the chosen column, and does not fall back to the edition's items."""
     (tmp_path / "items").write_text("name;price;Retail EUR\nKite;1;1.250\n")
@@ -97,7 +97,7 @@ def test_a_new_replica_exits_on_an_invalid_file(tmp_path):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_replica_reads_its_file_with_the_options(tmp_path):
     """The price is rounded and one column is ignored, so only the other column is an error."""
     (tmp_path / "items").write_text("name,price,Notes,Seats\nKite,1.2345,x,4\n")

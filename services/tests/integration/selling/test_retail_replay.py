@@ -65,7 +65,7 @@ def kill_leader(store, role):
     store.start(leaders[0])
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_stock_matches_the_sums_of_the_file():
     """Each item starts with three times its demand, so an order applied twice would show."""
     rows, invoices, demand, products = sales(), defaultdict(list), Counter(), {}

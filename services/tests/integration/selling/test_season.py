@@ -110,8 +110,7 @@ def test_a_season_fills_every_room_exactly(seed):
 
 
 @pytest.mark.local
-@pytest.mark.long
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", sampled(range(3), 0, full=1))
 def test_a_season_on_real_processes(seed, tmp_path):
     """With large enough rooms at its end, `verify` finds no fault."""
     store = RealStore(tmp_path)

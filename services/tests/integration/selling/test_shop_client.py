@@ -225,7 +225,7 @@ def test_an_invalid_request_is_not_worth_repeating(run, client):
     assert client.place_order({"poster": 1}, customer=0).reason == "malformed"
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_thousand_async_orders_sell_exactly_the_stock(store, client):
     """The feed has each order once."""
     client.create_item("rush", price=1, stock=700)

@@ -38,7 +38,7 @@ def run(store: Launcher, *words: str) -> int:
     return main([*words, "--data", str(store.folder.root)])
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_new_price_is_charged_and_shown(
     store: Launcher, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -12,7 +12,7 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.processes.up_process import Up, config_text
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 LATER = "2040-01-01T10:00:00Z"
 UNCHANGED = {"mug": (1000, 10), "tea": (1000, 40)}
 _numbers = count(100)

@@ -22,7 +22,7 @@ from tests.support.processes.ticket_shop import (
 )
 from tests.support.waiting import eventually
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 SEATS = 16
 PRICES = {"early": 19900, "regular": 29900, "student": 9900}
@@ -54,7 +54,6 @@ def shop(cluster, tmp_path, monkeypatch):
         yield made
 
 
-@pytest.mark.acceptance
 def test_every_payment_ends_with_tickets_or_a_refund(cluster, store, shop, tmp_path):
     """The hall is never oversold, and the previous release's SDK and consumer still work."""
     lucky, unlucky = pay_after_expiry(store, shop)

@@ -7,7 +7,7 @@ import pytest
 from tests.support.documented_commands import is_seen, repository_terminal, steps
 from tests.support.repository import ROOT
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 
 @pytest.fixture

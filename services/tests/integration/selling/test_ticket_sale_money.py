@@ -5,7 +5,7 @@ import pytest
 from emporium.testing import TemporaryStore
 from tests.support.processes.ticket_shop import TicketShop, tickets
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 
 @pytest.fixture
@@ -69,7 +69,6 @@ def test_a_throttled_checkout_keeps_its_hold_for_the_retry(store, shop, monkeypa
     assert [order.state for order in store.orders()] == ["held"]
 
 
-@pytest.mark.acceptance
 def test_a_late_payment_for_a_closed_item_is_refunded(emporium_store, store, shop):
     """The end of a sale window is no reason for a refund, and the first decision is final."""
     shop.start()
@@ -91,7 +90,6 @@ def test_a_late_payment_for_a_closed_item_is_refunded(emporium_store, store, sho
     assert (tickets(store, "closed"), shop.refunds(closed)) == ({}, [59800])
 
 
-@pytest.mark.acceptance
 def test_each_refund_is_made_once_and_reported(store, shop):
     """Repeated `--keep` options add up."""
     shop.start()
@@ -105,7 +103,6 @@ def test_each_refund_is_made_once_and_reported(store, shop):
     assert all(each["id"] in shop.log.read_text() for each in shop.stripe.refunds)
 
 
-@pytest.mark.acceptance
 def test_each_difference_is_reported_until_it_is_resolved(store, shop):
     """A full refund in Stripe leaves the same state as a restore that undoes a cancellation."""
     shop.start()

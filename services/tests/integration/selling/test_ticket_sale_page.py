@@ -18,7 +18,7 @@ from emporium.testing import TemporaryStore
 from tests.support.processes.ticket_shop import HOST, TicketShop
 from tests.support.sampling import sampled
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,6 @@
 """The example's payments survive Stripe's failures, deployments, restores and a second store."""
 
 import json
-import os
 import sqlite3
 import subprocess
 import sys
@@ -22,10 +21,11 @@ from tests.integration.upgrades.test_upgraded_sale import running
 from tests.support.in_process import run_here
 from tests.support.processes.ticket_shop import EXAMPLES, HOST, TicketShop, tickets
 from tests.support.sampling import sampled
+from tests.support.tools import installed
 from tests.support.waiting import eventually
 
 MOCK_API_VERSION = "2026-09-30.endive"  # that of STRIPE_MOCK_VERSION in the Makefile
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 
 class Shop(TicketShop):
@@ -124,7 +124,6 @@ def test_the_json_route_needs_its_secret_and_sells_one_topic(store, shop):
     assert states(store) == ["held"]
 
 
-@pytest.mark.acceptance
 def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store, shop):
     """A refunded payment revives no expired hold. If its hold was open, `reconcile` reports it."""
     names = ("late", "plain", "reduced", "refunded")
@@ -200,7 +199,6 @@ def test_a_saved_error_blocks_no_buyer(store, shop):
     assert states(store)[4:] == ["cancelled", "held"]
 
 
-@pytest.mark.acceptance
 def test_a_refund_gets_a_new_key_only_if_it_cannot_be_made_twice(shop):
     """Otherwise it is reported until Stripe forgets the key."""
     full, half = (shop.pay(shop.checkout(name, seat=2)) for name in "ab")
@@ -317,8 +315,7 @@ def test_only_unpaid_holds_are_released(store, shop):
     assert "open" not in [each["status"] for each in shop.stripe.sessions.values()]
 
 
-@pytest.mark.acceptance
-@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a", "5ca4d97d"]))
+@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a", "5ca4d97d"], full=1))
 def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, release):
     """In the second store, the same buyers get the same order numbers and keys."""
     shop.deploy(checkout(release) / "docs/ticket_sale")
@@ -348,7 +345,6 @@ def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, re
     assert (shop.deploy().staff("reconcile"), len(shop.stripe.refunds)) == (0, 1)
 
 
-@pytest.mark.acceptance
 def test_a_restored_store_keeps_its_payments(tmp_path, request):
     """A lost order's payment is reported, and does not confirm an order with its number and key."""
     files = (str(tmp_path / "backup"), "--data", str(tmp_path / "data"))
@@ -378,13 +374,15 @@ def test_a_thin_event_is_told_from_a_forged_event(shop):
         assert (status, "snapshot" in str(response)) == (400, is_signed)
 
 
-@pytest.mark.skipif("STRIPE_MOCK" not in os.environ, reason="`make test-stripe` runs it")
+@pytest.mark.release
 def test_stripe_mock_accepts_every_call(store, shop):
     """It keeps no state, so it gets a copy of each request to the fake. Its API version may be
     older than the library's, because the versions of one named release are compatible."""
     port, calls, releases = free_base(HOST, [0, 1]), [], set()
     addresses = ["-http-addr", f"{HOST}:{port}", "-https-addr", f"{HOST}:{port + 1}"]
-    server = subprocess.Popen([os.environ["STRIPE_MOCK"], "-strict-version-check", *addresses])
+    server = subprocess.Popen(
+        [installed("stripe") / "stripe-mock", "-strict-version-check", *addresses]
+    )
     shop.enter_context(server)
     shop.callback(server.kill)
 

@@ -11,7 +11,7 @@ from emporium import Client
 from emporium.testing import TemporaryStore
 from tests.support.processes.ticket_shop import TicketShop
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")
@@ -77,7 +77,6 @@ def test_heading_is_the_organizers_text(event, heading):
     assert texts(event.open(HEADING=heading), "title|h1") == [expected] * 2
 
 
-@pytest.mark.acceptance
 @pytest.mark.parametrize("step", [1, -1])
 def test_tickets_are_grouped_by_room(event, step):
     """Rooms, then passes, then other tickets appear by title, whichever was created first."""

@@ -8,7 +8,7 @@ from tests.support.processes.ticket_shop import EXAMPLES, HOST
 from tests.support.processes.ticket_shop_simulation import simulate
 from tests.support.sampling import sampled
 
-pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 SEEDS = range(30)
 # The file, its correct text, and the text with the bug.
@@ -41,7 +41,7 @@ def _direct(monkeypatch):
     monkeypatch.setenv("no_proxy", HOST)
 
 
-@pytest.mark.parametrize("seed", sampled(SEEDS, 2))
+@pytest.mark.parametrize("seed", sampled(SEEDS, 2, full=5))
 def test_the_money_kept_equals_the_tickets_held(seed, tmp_path):
     """Buyers pay amid expiry, outages, crashes, unreliable webhooks, call-offs and transfers."""
     assert simulate(seed, tmp_path)["payments"]
@@ -54,7 +54,6 @@ def test_an_injected_bug_still_fits_the_example(bug):
     assert (EXAMPLES / name).read_text("utf-8").count(right) == 1
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("bug", BUGS)
 def test_an_injected_bug_fails_a_seed(bug, tmp_path):
     """The failure names its seed."""

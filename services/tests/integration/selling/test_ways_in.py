@@ -1,11 +1,16 @@
 """The matrix of `tests/ways_in` for every way in but the staff form, which is a browser test."""
 
-import os
-from pathlib import Path
+import json
+import shutil
+import subprocess
 
 import pytest
 
+from emporium.editions import OURS, find_edition
+from emporium.roles.frontend.api.openapi.document import document
 from emporium.testing import TemporaryStore
+from tests.support.repository import SERVICES
+from tests.support.tools import installed
 from tests.ways_in import python_ways
 from tests.ways_in.generated_clients import GoClient, TypeScriptClient
 from tests.ways_in.matrix import Matrix, prepare
@@ -39,7 +44,7 @@ def manager(store):
 @pytest.fixture(
     scope="class",
     params=[
-        name if name in QUICK else pytest.param(name, marks=pytest.mark.slow)
+        name if name in QUICK else pytest.param(name, marks=pytest.mark.full)
         for name in PYTHON_WAYS
     ],
 )
@@ -52,8 +57,8 @@ class TestPython(Matrix):
     """The clients, the commands and files."""
 
 
-@pytest.mark.slow
-@pytest.mark.skipif("GO_CLIENT" not in os.environ, reason="not run: requires `make test-go`")
+@pytest.mark.full
+@pytest.mark.timeout(900)
 class TestGo(Matrix):
     """A generated Go client."""
 
@@ -64,10 +69,7 @@ class TestGo(Matrix):
         return GoClient(store, tmp_path_factory.mktemp("go"))
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(
-    "TYPESCRIPT_TOOLS" not in os.environ, reason="not run: requires `make test-typescript`"
-)
+@pytest.mark.full
 class TestTypeScript(Matrix):
     """A generated TypeScript client."""
 
@@ -75,5 +77,20 @@ class TestTypeScript(Matrix):
     @staticmethod
     def way(store, tmp_path_factory):
         """Generates and compiles it."""
-        installed = Path(os.environ["TYPESCRIPT_TOOLS"])
-        return TypeScriptClient(store, tmp_path_factory.mktemp("typescript"), installed)
+        return TypeScriptClient(
+            store, tmp_path_factory.mktemp("typescript"), installed("typescript")
+        )
+
+
+@pytest.mark.full
+def test_a_typescript_backend_needs_no_casts_in_any_edition(tmp_path):
+    for name in ("node_modules", "package.json"):
+        (tmp_path / name).symlink_to(installed("typescript") / name)
+    shutil.copy(SERVICES / "tests/typescript/usage.ts", tmp_path)
+    apis = {
+        name: {"root": f"{name}.json", "x-openapi-ts": {"output": f"{name}.d.ts"}} for name in OURS
+    }
+    for name in OURS:
+        (tmp_path / f"{name}.json").write_text(json.dumps(document(find_edition(name))))
+    (tmp_path / "redocly.yaml").write_text(json.dumps({"apis": apis}))
+    subprocess.run(["npm", "run", "--silent", "check"], cwd=tmp_path, check=True)

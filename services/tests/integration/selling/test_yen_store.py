@@ -24,7 +24,7 @@ def settings_of(data: Path, *words: str) -> dict[str, str]:
     return dict(up_arguments.requested_store(arguments, StoreFolder(data)).plan.settings)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_prices_stay_in_whole_yen(tmp_path: Path, run) -> None:
     """Every command and file shows the integer that the API has."""
     data, items, config = (tmp_path / name for name in ("data", "items.csv", "config"))
@@ -65,7 +65,7 @@ def test_prices_stay_in_whole_yen(tmp_path: Path, run) -> None:
             settings_of(each, "--price-decimals", "2")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_process_with_other_decimal_places_stays_out(tmp_path: Path) -> None:
     """The store is of 0.3.0, which did not record them. Correcting the setting is enough."""
     unpack("5968580d-hall", tmp_path)

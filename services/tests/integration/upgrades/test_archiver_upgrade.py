@@ -21,7 +21,7 @@ from tests.support.level_3 import call, sender
 from tests.support.processes.up_process import SERVICES, Up, config_text, run_apart
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.acceptance
+pytestmark = pytest.mark.full
 
 OLD_LEVEL = 6
 ORDER = {"item": "ticket", "quantity": 1, "reference": "paid"}
@@ -88,7 +88,6 @@ def test_restart_renews_the_up_of_the_previous_release(store):
     store.expect_new_rows_archived()
 
 
-@pytest.mark.slow
 def test_the_release_before_the_previous_needs_a_full_stop(store):
     """`restart` stops nothing, and the archive continues after the stop."""
     store.up(checkout("7f5e88bf") / "services")

@@ -22,7 +22,7 @@ ALIEN = (*OTHER, str(NOW + 2), str(NOW + 1))
 BOOK, GROUP = "4", ("catalog-0", "catalog-1", "catalog-2")
 SERVES_S = 30.0
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +65,6 @@ def rolled(cluster: LocalCluster, program: tuple[str, ...]) -> list[int]:
     return numbers
 
 
-@pytest.mark.acceptance
 def test_a_group_is_rolled_to_a_newer_message_version_and_back(cluster):
     """One process after the other: purchases go on, and two newer ones speak the newer version."""
     numbers = rolled(cluster, NEWER)

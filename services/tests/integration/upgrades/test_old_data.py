@@ -116,15 +116,15 @@ def buy(send, key="after-the-migration"):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        pytest.param("c35b047-restored", "store", marks=pytest.mark.acceptance),
-        pytest.param("c35b047-plain", "placed", marks=pytest.mark.slow),
-        pytest.param("b93e8d8-plain", "store", marks=pytest.mark.slow),
-        pytest.param("b93e8d8-plain", "placed", marks=pytest.mark.long),
-        pytest.param("ea3d2c9-plain", "placed", marks=pytest.mark.long),
-        pytest.param("c35b047-plain", "store", marks=pytest.mark.long),
-        pytest.param("c35b047-uneven", "placed", marks=pytest.mark.long),
-        pytest.param("b93e8d8-uneven", "placed", marks=pytest.mark.long),
-        pytest.param("92a41824-migrated", "store", marks=pytest.mark.long),
+        pytest.param("c35b047-restored", "store", marks=pytest.mark.ci),
+        pytest.param("c35b047-plain", "placed", marks=pytest.mark.full),
+        pytest.param("b93e8d8-plain", "store", marks=pytest.mark.full),
+        pytest.param("b93e8d8-plain", "placed", marks=pytest.mark.full),
+        pytest.param("ea3d2c9-plain", "placed", marks=pytest.mark.full),
+        pytest.param("c35b047-plain", "store", marks=pytest.mark.full),
+        pytest.param("c35b047-uneven", "placed", marks=pytest.mark.full),
+        pytest.param("b93e8d8-uneven", "placed", marks=pytest.mark.full),
+        pytest.param("92a41824-migrated", "store", marks=pytest.mark.full),
     ],
 )
 def test_up_serves_old_data(fixture, kind, tmp_path, run):
@@ -141,34 +141,34 @@ def test_up_serves_old_data(fixture, kind, tmp_path, run):
         run(tmp_path / kind, "verify", "--all")
 
 
-@pytest.mark.acceptance
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
         ("dc1c415c-histories", "store"),
-        pytest.param("dc1c415c-histories", "archive", marks=pytest.mark.slow),
-        pytest.param("dc1c415c-histories", "backup", marks=pytest.mark.long),
-        pytest.param("dc1c415c-histories", "placed", marks=pytest.mark.long),
-        pytest.param("7f5e88bf-references", "store", marks=pytest.mark.slow),
-        pytest.param("7f5e88bf-references", "archive", marks=pytest.mark.slow),
-        pytest.param("7f5e88bf-references", "backup", marks=pytest.mark.long),
-        pytest.param("7f5e88bf-references", "placed", marks=pytest.mark.long),
-        pytest.param("583c7883-proofs", "store", marks=pytest.mark.slow),
-        pytest.param("583c7883-proofs", "archive", marks=pytest.mark.slow),
-        pytest.param("583c7883-proofs", "placed", marks=pytest.mark.long),
-        pytest.param("a25a3e3a-rooms", "store", marks=pytest.mark.slow),
-        pytest.param("a25a3e3a-rooms", "archive", marks=pytest.mark.slow),
-        pytest.param("a25a3e3a-rooms", "placed", marks=pytest.mark.long),
-        pytest.param("5ca4d97d-deducted", "store", marks=pytest.mark.acceptance),
-        pytest.param("5ca4d97d-deducted", "archive", marks=pytest.mark.slow),
-        pytest.param("5ca4d97d-deducted", "placed", marks=pytest.mark.long),
-        pytest.param("5968580d-hall", "store", marks=pytest.mark.slow),
-        pytest.param("5968580d-hall", "archive", marks=pytest.mark.slow),
-        pytest.param("5968580d-hall", "placed", marks=pytest.mark.long),
-        pytest.param("92a41824-shop", "store", marks=pytest.mark.long),
-        pytest.param("92a41824-finalized", "backup", marks=pytest.mark.long),
-        pytest.param("92a41824-finalized", "store", marks=pytest.mark.long),
-        pytest.param("92a41824-shop", "placed", marks=pytest.mark.long),
+        pytest.param("dc1c415c-histories", "archive", marks=pytest.mark.full),
+        pytest.param("dc1c415c-histories", "backup", marks=pytest.mark.full),
+        pytest.param("dc1c415c-histories", "placed", marks=pytest.mark.full),
+        pytest.param("7f5e88bf-references", "store", marks=pytest.mark.full),
+        pytest.param("7f5e88bf-references", "archive", marks=pytest.mark.full),
+        pytest.param("7f5e88bf-references", "backup", marks=pytest.mark.full),
+        pytest.param("7f5e88bf-references", "placed", marks=pytest.mark.full),
+        pytest.param("583c7883-proofs", "store", marks=pytest.mark.full),
+        pytest.param("583c7883-proofs", "archive", marks=pytest.mark.full),
+        pytest.param("583c7883-proofs", "placed", marks=pytest.mark.full),
+        pytest.param("a25a3e3a-rooms", "store", marks=pytest.mark.full),
+        pytest.param("a25a3e3a-rooms", "archive", marks=pytest.mark.full),
+        pytest.param("a25a3e3a-rooms", "placed", marks=pytest.mark.full),
+        pytest.param("5ca4d97d-deducted", "store", marks=pytest.mark.ci),
+        pytest.param("5ca4d97d-deducted", "archive", marks=pytest.mark.full),
+        pytest.param("5ca4d97d-deducted", "placed", marks=pytest.mark.full),
+        pytest.param("5968580d-hall", "store", marks=pytest.mark.full),
+        pytest.param("5968580d-hall", "archive", marks=pytest.mark.full),
+        pytest.param("5968580d-hall", "placed", marks=pytest.mark.full),
+        pytest.param("92a41824-shop", "store", marks=pytest.mark.full),
+        pytest.param("92a41824-finalized", "backup", marks=pytest.mark.full),
+        pytest.param("92a41824-finalized", "store", marks=pytest.mark.full),
+        pytest.param("92a41824-shop", "placed", marks=pytest.mark.full),
     ],
 )
 def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
@@ -224,7 +224,7 @@ def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, ru
     assert state.digest() == expected["digest"]
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_released_shop_converts_its_halls(tmp_path, run):
     """`hall` has deducted units, and `annex` has uncounted ones."""
     unpack("5ca4d97d-deducted", tmp_path)
@@ -248,7 +248,7 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
         assert [call(f"GET /v1/items/{name}")["stock"] for name in ("hall", "annex")] == [70, 70]
 
 
-@pytest.mark.acceptance
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "fixture",
     sampled(["dc1c415c-histories", "7f5e88bf-references", "583c7883-proofs", "a25a3e3a-rooms"]),
@@ -289,7 +289,7 @@ def test_a_released_proof_names_the_last_row_of_its_archive(kind, state, tmp_pat
     assert (proof.row, proof.chain) == (tip.last, tip.chain)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", ["stopped", "resumed"])
 def test_a_released_store_that_lacks_orders_sells_only_once_resumed(kind, tmp_path, run):
     """It runs without its archive, so the file `missing-rows` is the only evidence."""
@@ -321,7 +321,7 @@ def test_each_history_of_a_released_archive_restores(tmp_path, run):
     assert endings == {("kept", "mistake"), ("kept", "later")}
 
 
-@pytest.mark.acceptance
+@pytest.mark.ci
 def test_a_released_store_continues_the_second_history_of_its_archive(tmp_path, run):
     """Its disk has moved. After its claim, a restore no longer asks for the history."""
     calls = unpack("dc1c415c-histories", tmp_path)["calls"]
@@ -356,7 +356,7 @@ def test_released_named_tokens_keep_their_access(tmp_path):
     assert holders == {digest: ("alice", "manage", digest)}
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_a_migrated_store_finalizes(tmp_path, run):
     """`status` says that it must, and the keys of the first release still work afterwards."""
     calls, root = unpack("c35b047-restored", tmp_path)["calls"], tmp_path / "store"
@@ -372,7 +372,7 @@ def test_a_migrated_store_finalizes(tmp_path, run):
         run(root, "verify", "--all")
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 def test_an_election_settles_uneven_logs(tmp_path, run):
     """The old leader returns late, so its last entry is overwritten. An order disk is lost."""
     expected, root = unpack("c35b047-uneven", tmp_path), tmp_path / "store"

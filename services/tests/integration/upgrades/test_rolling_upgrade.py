@@ -23,6 +23,7 @@ from emporium_tools.releases import checkout
 from tests.support import level_3
 from tests.support.archives import new_archive
 from tests.support.in_process import run_here
+from tests.support.load import LIGHT_LOAD
 from tests.support.processes.up_process import run_apart
 
 pytestmark = pytest.mark.timeout(900)
@@ -34,8 +35,8 @@ PREVIOUS_RELEASE = "dc1c415c"
 @pytest.fixture(
     params=[
         ("primary-backup", "server"),
-        pytest.param(("leader", "frontend"), marks=pytest.mark.long),
-        pytest.param(("raft", "off"), marks=pytest.mark.long),
+        pytest.param(("leader", "frontend"), marks=pytest.mark.release),
+        pytest.param(("raft", "off"), marks=pytest.mark.release),
     ],
     ids="-".join,
 )
@@ -126,7 +127,7 @@ class Operator:
 def play_under_load(store, scenario, directory):
     """Check that no request fails and that the history is linearizable."""
     result = ScenarioResult(0, "upgrade", "")
-    context = ScenarioContext(store, Options(), result, directory, lambda _: None)
+    context = ScenarioContext(store, Options(load=LIGHT_LOAD), result, directory, lambda _: None)
     context.all_answered = True
     play(context, Scenario(0, "upgrade", scenario, under_load=True), StoreAudit())
     assert not result.error, result.error
@@ -137,7 +138,7 @@ def play_under_load(store, scenario, directory):
     assert {(each.item, each.reason) for each in failed} <= {(SCARCE_ITEM, "out_of_stock")}
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, tmp_path):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. A
     backup of such a mixture is intact. The second upgrade is finalized with a hold open."""

@@ -47,7 +47,7 @@ def trial(tmp_path_factory):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_new_attributes_work_in_a_store_that_predates_them(trial, tmp_path):
     """The store has the newest feature level, but was written without the attributes."""
     with running(tmp_path / "store", "--edition", "shop") as store:
@@ -56,13 +56,13 @@ def test_new_attributes_work_in_a_store_that_predates_them(trial, tmp_path):
     trial(PROGRAM, "use_everywhere", tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_released_store_rejects_new_attributes_until_it_is_finalized(trial, tmp_path):
     """Requests that leave them at their defaults work before that."""
     trial(PROGRAM, "upgrade_released_store", tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_new_attributes_join_the_matrix_of_ways_in(trial, tmp_path):
     """Its cases come from the declaration."""
     options = ("-v", "--import-mode=importlib", "--basetemp", tmp_path, "-k", "TestPython")

@@ -47,7 +47,7 @@ def store(tmp_path, monkeypatch):
         up.close([])
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_an_old_replica_stops_with_its_journal_and_continues_after_upgrading(
     store, tmp_path, capsys
 ):

@@ -27,7 +27,7 @@ from tests.support.processes.up_process import Up, config_text, run_apart
 from tests.support.waiting import eventually
 from tests.unit.editions.test_workbooks import xlsx
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 SEATS = 60
 TYPES = ("early", "regular", "student")
@@ -58,7 +58,6 @@ def running(directory, *words, through=()):
         up.close([])
 
 
-@pytest.mark.acceptance
 def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     """The hall fills exactly, although a ticket type was sold without its `uses`."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")

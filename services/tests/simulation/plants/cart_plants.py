@@ -37,11 +37,3 @@ CART_PLANTS = (
         carts=True,
     ),
 )
-
-
-def concerns_orders(plant):
-    """Whether the bug is in code that an order passes, rather than in consensus or the cache."""
-    owner = getattr(plant.owner, "__module__", plant.owner.__name__)
-    return owner.startswith(
-        ("emporium.roles.order", "emporium.roles.catalog")
-    ) or plant.rule.startswith("3.")

@@ -33,7 +33,7 @@ class SlowShop(Shop):
     "mode",
     [
         "leader",
-        *(pytest.param(each, marks=pytest.mark.long) for each in ("primary-backup", "raft")),
+        *(pytest.param(each, marks=pytest.mark.full) for each in ("primary-backup", "raft")),
     ],
 )
 def test_one_campaign_replaces_a_leader_that_dies_at_that_moment(mode):

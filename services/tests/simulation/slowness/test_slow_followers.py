@@ -68,7 +68,7 @@ def test_a_slow_follower_has_a_bounded_backlog_and_delays_nobody(role):
     assert s.epochs() == epochs
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @each_group
 def test_the_store_sells_at_the_pace_of_a_follower_that_it_needs(role):
     """The other follower dies while the slow one has a backlog."""
@@ -87,7 +87,7 @@ def test_the_store_sells_at_the_pace_of_a_follower_that_it_needs(role):
     assert s.epochs() == epochs
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @each_group
 def test_a_slow_follower_advances_while_the_leader_compacts(role):
     """The leader keeps no entries for it, and each state transfer brings it further."""
@@ -100,7 +100,7 @@ def test_a_slow_follower_advances_while_the_leader_compacts(role):
     assert s.recovers()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @each_group
 @pytest.mark.parametrize("victim", ["primary", "slow"])
 def test_a_restart_leaves_the_backlog_bounded(role, victim):

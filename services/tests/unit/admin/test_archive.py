@@ -43,7 +43,7 @@ def server(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(params=["directory", pytest.param("s3", marks=pytest.mark.slow)])
+@pytest.fixture(params=["directory", pytest.param("s3", marks=pytest.mark.full)])
 def objects(request, tmp_path, monkeypatch):
     """An empty target."""
     target = str(tmp_path / "archive")
@@ -303,7 +303,7 @@ def test_nothing_is_pruned_in_favor_of_a_corrupt_base(objects, restore, monkeypa
     assert contents(restore()) == contents(shop.state)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_more_objects_than_one_listing_has(objects):
     """S3 lists and deletes 1,000 at a time."""
     with ThreadPoolExecutor(4) as pool:

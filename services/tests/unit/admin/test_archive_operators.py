@@ -324,8 +324,8 @@ class World:
                 return
 
 
-@pytest.mark.acceptance
-@pytest.mark.parametrize("batch", sampled(range(100)))
+@pytest.mark.full
+@pytest.mark.parametrize("batch", sampled(range(100), full=5))
 def test_no_seat_sells_twice_and_the_remedies_work(tmp_path, monkeypatch, batch):
     """The output names the failing seed and its steps."""
     monkeypatch.setattr(archive_feed, "PAGE_CHARACTERS", 400)

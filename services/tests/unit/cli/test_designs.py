@@ -207,7 +207,7 @@ def test_fault_tolerance_is_shown_only_by_passed_tests() -> None:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_component_passes_only_if_its_unit_tests_ran_and_passed(
     tmp_path: Path, monkeypatch
 ) -> None:

@@ -14,7 +14,7 @@ from emporium import AsyncClient, NoAnswerError, Recorded, Unknown
 from tests.support.fakes.fake_server import forward, serve
 from tests.support.in_memory.frontend import TOKEN
 
-pytestmark = [pytest.mark.timeout(60), pytest.mark.acceptance]
+pytestmark = [pytest.mark.timeout(60), pytest.mark.full]
 HOUR_S = 3600
 
 

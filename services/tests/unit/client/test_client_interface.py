@@ -128,7 +128,7 @@ MISTAKES = [
 ]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_mypy_accepts_the_manual_and_every_attribute_but_no_mistake(tmp_path):
     """Declare a new attribute in client/_types.py, and in `ReadItem` or `Order`."""
     pytest.importorskip("mypy")  # `make test-lowest` has no linters

@@ -133,7 +133,7 @@ def test_a_cancelled_order_is_repeated_with_its_key(shop, ending):
     assert (again.number, again.repeated) == (1, True)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_thousand_orders_share_connections_and_start_no_thread(monkeypatch):
     """Each gets the response to its own request."""
     from aiohttp import test_utils, web  # noqa: PLC0415 (slow to import)

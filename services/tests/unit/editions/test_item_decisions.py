@@ -341,7 +341,7 @@ def test_one_run_reports_all_invalid_rows(text):
     assert len(parsed(text, skip_invalid=True, is_import=True).sources) == 2
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_long_report_is_bounded_and_accounts_for_every_row():
     """A rare cause is not hidden behind a frequent cause."""
     rows = "".join(f"n{number},{'x' if number % 2 else 1},1\n" for number in range(9000))

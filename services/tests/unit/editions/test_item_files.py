@@ -256,7 +256,7 @@ def test_a_variation_column_tells_items_of_one_name_apart():
 TEXTS = st.text("a10 ,;\"'=+-@.é€#", min_size=1, max_size=8).filter(lambda t: t == t.strip())
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @given(TEXTS, TEXTS, st.sampled_from([0, 100, 950, 12_000]))
 @example("299.00", "art,Atlas", 100)
 @example("'=1", "=1+1", 100)

@@ -253,7 +253,7 @@ def large(path):
         file.truncate(script.MAX_FILE_BYTES + 1)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("write", "cause"),
     [

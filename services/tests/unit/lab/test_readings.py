@@ -89,7 +89,7 @@ def test_pods_are_listed_again_after_an_error(
     assert len(requested) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_unreadable_event_count_isnt_zero(tmp_path: Path) -> None:
     """Messages that were refused before the pause don't count."""
     with Forgetful.open() as cluster:
@@ -100,7 +100,7 @@ def test_an_unreadable_event_count_isnt_zero(tmp_path: Path) -> None:
     assert (found.passed, found.detail.split()[0]) == (True, "1")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_late_event_count_is_a_baseline(tmp_path: Path) -> None:
     """For a replica that couldn't be read before the pause, only later refusals count."""
 

@@ -300,7 +300,7 @@ def test_a_line_that_cannot_grow_gets_advice(shop, run):
     assert "separate order" not in run("buy show:3@30.00", 1)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("mode", ["", "--holds-only"])
 @pytest.mark.parametrize("lines", [{"show": 2}, BOTH])
 @pytest.mark.parametrize("event", sampled(["paid", "expired", "extended", "paid late"], 3))

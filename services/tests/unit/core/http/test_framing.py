@@ -215,7 +215,7 @@ def work(server, data, piece):
     return Watched.touched
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("piece", sampled([1_000, 1, 16_384]))
 @pytest.mark.parametrize(
     "request_of",

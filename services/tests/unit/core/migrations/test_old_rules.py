@@ -65,7 +65,7 @@ def test_the_old_rules_apply_only_to_migrated_commands(state):
     assert outcome.fact == TakeRefused(STOCK_LIMIT)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_release_reaches_the_same_state(state):
     """The real c35b047 applies the same log."""
     output = subprocess.check_output(

@@ -114,7 +114,7 @@ def test_a_migrated_journal_replays_to_the_released_state(fixture, tmp_path):
         assert before[:9] == after[:9]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["store", "placed"])
 def test_a_kill_after_any_file_change_loses_nothing(kind, tmp_path):
     """The next start gives the same result as an uninterrupted one."""

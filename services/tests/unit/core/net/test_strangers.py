@@ -311,7 +311,7 @@ json_values = st.recursive(
 )
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @given(st.lists(json_values, max_size=6))
 def test_a_handshake_message_with_arbitrary_json_fields_is_rejected(fields: list[object]) -> None:
     assert accepts(framed(json.dumps(["Introduction", *fields])[:4_000])) == "refused"

@@ -26,7 +26,7 @@ def test_only_a_learner_that_lacks_many_rows_begins_anew(
     assert not lacks_many({}), "the driver doesn't answer"
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_replica_begins_anew_once_its_source_shows_many_rows() -> None:
     """Once: where there is no copy after all, it fetches them slowly."""
     world = World()
@@ -39,7 +39,7 @@ def test_a_replica_begins_anew_once_its_source_shows_many_rows() -> None:
         assert handle.starting == ""
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_replica_that_became_a_voter_meanwhile_keeps_its_journal() -> None:
     """What it has promised counts from then on."""
     world = World()

@@ -128,7 +128,7 @@ def assert_bounded(pages):
     assert max(max(step[JOURNAL], step[WAL]) for step in pages) <= MAX_PAGES
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("commands", "rows", "keys"),
     [
@@ -204,7 +204,7 @@ def test_a_burst_is_written_evenly_and_not_in_lockstep(tmp_path):
     assert len(writing[0] & writing[1]) < len(writing[0]) / 2
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_no_step_handles_a_whole_batch(tmp_path):
     """Hashing its keys, or dropping its rows from memory, would take as long as a large write."""
     replica = Replica(tmp_path)

@@ -276,9 +276,9 @@ def zero(start: int, length: int) -> Callable[[bytes], bytes]:
     return lambda data: data[:start] + bytes(length) + data[start + length :]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("name", [JOURNAL, WAL])
-@pytest.mark.parametrize("samples", [30, pytest.param(120, marks=pytest.mark.long)])
+@pytest.mark.parametrize("samples", [30, pytest.param(120, marks=pytest.mark.full)])
 def test_flipped_byte_is_never_a_silent_loss(
     tmp_path: Path, crashed: tuple[Path, Durable], name: str, samples: int
 ) -> None:

@@ -286,7 +286,7 @@ def test_shares_add_up_to_what_the_client_sees() -> None:
             assert sum(each.mean for each in shares(found).values()) == found.latency().mean
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_plots_are_the_same_for_the_same_figures(evaluation: Evaluation, tmp_path: Path) -> None:
     """They have no date and no random name."""
     pytest.importorskip("matplotlib")

@@ -89,7 +89,7 @@ def test_the_saving_is_stated_once_and_only_beyond_the_spread(result: ParameterS
     assert not re.search(r"saves|-\d+%", text)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_no_line_crosses_the_name_of_a_killed_replica(
     result: ParameterSweepResult, monkeypatch
 ) -> None:
@@ -180,7 +180,7 @@ def test_a_noticed_failure_and_unequal_replicas_are_no_good_result(
     assert not unequal.good and not noticing.good
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Path) -> None:
     """The text has the means, and names plots that exist."""
     text = document(result)
@@ -196,7 +196,7 @@ def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Pa
     assert all(f"(images/{name})" in text for name in names if name.endswith(".svg"))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_png_files_are_reproducible(tmp_path: Path) -> None:
     """They contain no date or random identifier."""
     pytest.importorskip("matplotlib")

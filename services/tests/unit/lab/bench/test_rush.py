@@ -137,7 +137,7 @@ def test_a_low_open_file_limit_is_an_error(monkeypatch) -> None:
         rush.run(rush.FULL, print)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_failed_rush_is_reported_before_the_error(monkeypatch, tmp_path) -> None:
     """Even without a single answer, the JSON file and the plot are written."""
     checks = check(TICKETS, [], STORED)

@@ -112,7 +112,7 @@ def test_correct_variations_pass_without_settings(store):
     assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("steps", "found"),
     sampled(
@@ -264,7 +264,7 @@ def test_an_empty_store_is_not_checked():
     assert (status, with_verdict(report, "passed"), violations(report)) == (2, [], {})
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_seed_repeats_the_purchases():
     """Another seed changes them."""
     stores = [ToyStore() for _ in range(3)]

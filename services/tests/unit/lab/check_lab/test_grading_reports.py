@@ -155,7 +155,7 @@ def test_an_interrupt_keeps_the_finished_rows():
     assert column("runs") == ["2", "2", "0"] and all(column("reason")[1:])
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_hanging_store_does_not_stop_the_others():
     """It uses up the time limit only once."""
     done = threading.Event()

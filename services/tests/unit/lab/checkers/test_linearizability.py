@@ -141,7 +141,7 @@ def hide_some(rng: random.Random, history: list[Operation]) -> list[Operation]:
     return visible
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_agrees_with_brute_force_on_small_histories() -> None:
     """On thousands of small histories, half of them broken, both give the same verdict."""
     rng = random.Random(7)
@@ -160,7 +160,7 @@ def test_agrees_with_brute_force_on_small_histories() -> None:
     assert bad >= HISTORIES // 2 and bad >= 1_000
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_agrees_with_brute_force_where_a_store_restocks_by_itself() -> None:
     """The restocks are in no history; both find the moments at which they are possible."""
     rng = random.Random(11)

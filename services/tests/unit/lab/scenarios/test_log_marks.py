@@ -105,7 +105,7 @@ def test_an_empty_log_has_no_mark(tmp_path: Path) -> None:
             log_marks.mark(context, context.replicas("catalog"))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_scenarios_pass_on_late_logs(tmp_path: Path) -> None:
     """Golden logs and counted updates have only lines of the scenario itself."""
     with LateLogs.open() as cluster:

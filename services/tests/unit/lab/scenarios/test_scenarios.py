@@ -52,7 +52,7 @@ def explain(report: Report) -> str:
     return report.to_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
     """Every scenario passes, and the output folder has the report and the histories."""
     report = run("", [], tmp_path)
@@ -84,7 +84,7 @@ def test_a_check_of_nothing_is_not_listed(tmp_path: Path) -> None:
     assert "catalog-1" in details["replicas equal"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("bug", "name", "checks"),
     sampled(
@@ -150,7 +150,7 @@ def test_a_store_that_does_not_tolerate_a_lasting_fault_fails(
     assert report.results[0].verdict == FAILED, explain(report)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_scenario_that_needs_a_fresh_store_runs_once(tmp_path: Path) -> None:
     """The second round leaves it out, reports that, and passes."""
     with FakeCluster.open() as cluster:
@@ -164,7 +164,7 @@ def test_a_scenario_that_needs_a_fresh_store_runs_once(tmp_path: Path) -> None:
     assert runner.ONCE in report.to_text()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_customers_of_a_bazaar_sell_too(tmp_path: Path) -> None:
     """The bookstore's scenarios are left out there. A store that forgets what it bought back
     fails."""
@@ -346,7 +346,7 @@ def test_the_kill_loop_sees_a_lost_order(tmp_path: Path) -> None:
     assert not report.passed
 
 
-@pytest.mark.slow
+@pytest.mark.full
 class TestKubernetesScenarios:
     """Scenarios for a substrate that restarts processes."""
 

@@ -35,7 +35,7 @@ def test_a_correct_store_passes(name, tmp_path):
     assert all(name in text and why in text for name, why in result.skipped.items())
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("bug", "name", "checks"),
     sampled(

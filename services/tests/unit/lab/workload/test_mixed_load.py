@@ -159,7 +159,7 @@ def test_every_kind_of_order_is_placed_and_checked(limits, tmp_path):
     assert kinds == {"read", "buy", "confirm", "cancel", "retry"}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_run_keeps_no_events_of_earlier_runs(tmp_path):
     """A job of many long runs would otherwise exceed its memory limit."""
     counts = []
@@ -174,7 +174,7 @@ def test_a_run_keeps_no_events_of_earlier_runs(tmp_path):
     assert counts[1] <= counts[0]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_carts_begin_when_an_upgrade_enables_them(tmp_path):
     """Until then the load has only plain purchases, and the report says why."""
     with store(level=1) as cluster:
@@ -186,7 +186,7 @@ def test_carts_begin_when_an_upgrade_enables_them(tmp_path):
     assert ALL_KINDS in findings(after)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_reads_before_an_upgrade_are_checked(tmp_path):
     """The feed does not show the stock of that time."""
 
@@ -206,7 +206,7 @@ def test_reads_before_an_upgrade_are_checked(tmp_path):
     assert not findings(result)[HISTORY].passed
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_other_clients_may_use_the_store_meanwhile(tmp_path):
     """Their items, orders and prices have no requests in the history."""
 
@@ -222,7 +222,7 @@ def test_other_clients_may_use_the_store_meanwhile(tmp_path):
     assert report.passed, report.to_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_other_clients_may_use_items_and_replace_orders(tmp_path):
     """Only the feed shows that their orders take units of an item of the load."""
 
@@ -239,7 +239,7 @@ def test_other_clients_may_use_items_and_replace_orders(tmp_path):
     assert report.passed, report.to_text()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_stock_from_nowhere_fails_the_run(tmp_path):
     """No request in the history explains the restock."""
 
@@ -348,7 +348,7 @@ def cancels_unasked():
     return bug
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("make_bug", "diagnosis"),
     sampled(
@@ -425,7 +425,7 @@ def test_a_buyer_who_leaves_cancels_a_hold_of_unknown_outcome(monkeypatch):
         assert cluster.shop.states() == ["cancelled"]
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize(("make_bug", "passed"), [(lambda: correct, True), (repeats_a_cart, False)])
 def test_the_retry_storm_also_sends_a_cart(make_bug, passed, tmp_path):
     """Without the background load, only the storm can reveal a second order."""
@@ -435,7 +435,7 @@ def test_the_retry_storm_also_sends_a_cart(make_bug, passed, tmp_path):
     assert report.passed == passed, report.to_text()
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_a_kind_that_never_succeeds_is_not_a_pass(tmp_path):
     """The buyers' token is wrong, so they cannot cancel plain purchases."""
 
@@ -452,7 +452,7 @@ def test_a_kind_that_never_succeeds_is_not_a_pass(tmp_path):
     assert "cancelled plain purchases" in findings(result)[ALL_KINDS].detail
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_carts_are_checked_even_if_the_replicas_report_no_level(tmp_path, monkeypatch):
     """The buyers learn the level from a frontend."""
     replica = FakeCluster._replica

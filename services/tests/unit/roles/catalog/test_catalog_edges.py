@@ -103,7 +103,7 @@ def test_the_pages_of_an_item_list_contain_every_item_once_and_in_order(limit: i
         assert pages[-1] or not whole
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 @pytest.mark.parametrize("title", ["t", '"' * 200, "東" * 200, "\U0001f600" * 200])
 def test_an_item_list_page_stays_below_its_byte_limit_even_with_long_titles(title: str) -> None:
     """A store of ordinary size still needs only one page."""

@@ -272,7 +272,7 @@ def test_each_purchase_is_sold_once_despite_random_faults(seed: int) -> None:
     check(world)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_fault_simulation_produces_unknown_outcomes_retries_rejections_and_overload() -> None:
     """Without these responses, the exactly-once test above would prove little."""
     seen: Counter[str] = Counter()

@@ -26,7 +26,7 @@ def store():
     return wired
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_cancellations_of_large_orders_count_toward_the_limit_of_lines_in_flight(store):
     """The first cancellation beyond the limit is rejected before it reaches the catalog."""
     admitted = 1 + MAX_LINES_IN_FLIGHT // len(LINES)

@@ -23,7 +23,7 @@ from tests.support.in_memory.restarts import restarted
 from tests.unit.roles.catalog.test_catalog_state import check_books, check_roundtrip, stock
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_many_stored_rejections_block_neither_a_restock_nor_a_sale() -> None:
     state = open_catalog()
     for number in range(50_001):

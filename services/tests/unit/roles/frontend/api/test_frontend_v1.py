@@ -474,7 +474,7 @@ def test_a_valid_x_request_id_is_echoed_and_an_invalid_value_is_replaced(shop: F
     assert traced("x" * 129) != "x" * 129
 
 
-@pytest.mark.acceptance
+@pytest.mark.full
 def test_the_served_document_is_valid_openapi_3_1(shop: Frontend) -> None:
     told = shop.client.get("/v1/openapi.json").get_json()
     assert told["openapi"] == "3.1.0"

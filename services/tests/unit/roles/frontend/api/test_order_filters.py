@@ -70,7 +70,7 @@ def download(store, query="", between_pages=lambda: None):
 
 
 @pytest.mark.usefixtures("short_scans")
-@pytest.mark.parametrize("level", sampled([7, 6, pytest.param(5, marks=pytest.mark.long)]))
+@pytest.mark.parametrize("level", sampled([7, 6, 5]))
 def test_filtered_order_lists_and_the_csv_export_contain_exactly_the_matching_orders(level):
     """This holds in both directions and wherever the pages end."""
     store = busy_store(level)

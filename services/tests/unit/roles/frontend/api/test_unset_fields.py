@@ -105,7 +105,7 @@ def test_an_edit_with_null_for_every_unset_field_returns_404_for_an_unknown_item
 
 @pytest.mark.parametrize("name", OURS)
 def test_the_openapi_document_has_no_name_clashes_and_marks_edit_fields_omitempty(name):
-    """The Go generator oapi-codegen needs both. `make test-go` runs it, but CI does not."""
+    """The Go generator oapi-codegen needs both. Only the full suite runs it."""
     parts = document(find_edition(name))["components"]
     assert not parts["schemas"].keys() & parts["parameters"].keys()
     for schema in map(parts["schemas"].get, ("ItemChange", "BatchedItemChange")):

@@ -13,6 +13,9 @@ from typing import Any, Final
 
 import yaml
 
+from tests.support.chart import CHART
+from tests.support.tools import tool
+
 ODD: Final = (
     *("19901234", "1e3", "true", "null", "~", "2026-01-01", "12:30", "1.10"),
     *("a: b", 'it\'s "so"', "two\nlines", "{{ .Release.Name }}", "é☃", " # no comment", "*a"),
@@ -38,9 +41,6 @@ BASE: Final[dict[str, Any]] = {
 }
 """Everything is shown that can be."""
 BROKEN: Final = ("nil pointer", "error converting", "parse error", "allOf", "wrong type")
-
-Template = Callable[[str, str, Path], "subprocess.CompletedProcess[str]"]
-"""What `helm template RELEASE --namespace NAMESPACE --values FILE` does."""
 
 
 def places(schema: dict[str, Any]) -> Iterator[tuple[str, Callable[[str], Any]]]:
@@ -92,9 +92,9 @@ def _documents(text: str) -> list[Any]:
     return list(yaml.load_all(text, Loader=yaml.CSafeLoader))  # ten times as fast as Python's own
 
 
-def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] = ODD) -> list[str]:
+def check(folder: Path, strings: Sequence[str]) -> list[str]:
     """What is wrong, one line each. What was rendered is left in `folder`, to be validated."""
-    schema = json.loads((chart / "values.schema.json").read_text("utf-8"))
+    schema = json.loads((CHART / "values.schema.json").read_text("utf-8"))
     jobs = [(path, form, odd) for path, form in places(schema) for odd in strings]
 
     def text_at(number: int) -> str:
@@ -102,7 +102,7 @@ def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] 
         values = _merged(BASE, _nested(path, form(odd)))
         if path.startswith("image.contentTags."):  # they apply only beside their own image.tag
             values = _merged({"image": {"tag": "1", "contentTags": {"base": "1"}}}, values)
-        done = _run(template, "shop", "shop", values, folder / f"{number}")
+        done = _run("shop", "shop", values, folder / f"{number}")
         if done.returncode:
             said = done.stderr
             named = path in said or f"'/{path.replace('.', '/')}'" in said  # Helm's own form
@@ -115,7 +115,7 @@ def check(chart: Path, template: Template, folder: Path, strings: Sequence[str] 
 
     def name_at(number: int) -> str:
         release, namespace = (NUMBERS[number // 2], "shop")[:: 1 if number % 2 else -1]
-        done = _run(template, release, namespace, BASE, folder / f"name-{number}")
+        done = _run(release, namespace, BASE, folder / f"name-{number}")
         if done.returncode:
             return "" if "invalid" in done.stderr else f"{release}: {done.stderr.strip()}"
         found = [each["metadata"] for each in _documents(done.stdout) if each]
@@ -133,13 +133,10 @@ def _merged(base: Any, over: Any) -> Any:
     return base | {key: _merged(base.get(key), value) for key, value in over.items()}
 
 
-def _run(
-    template: Template, release: str, namespace: str, values: Any, stem: Path
-) -> subprocess.CompletedProcess[str]:
-    given = stem.with_suffix(".json")
-    given.write_text(json.dumps(values, ensure_ascii=False), "utf-8")
-    done = template(release, namespace, given)
-    given.unlink()
+def _run(release: str, namespace: str, values: Any, stem: Path) -> subprocess.CompletedProcess[str]:
+    command = [tool("helm"), "template", release, CHART, "--namespace", namespace, "--values=-"]
+    given = json.dumps(values, ensure_ascii=False)
+    done = subprocess.run(command, input=given, capture_output=True, text=True, check=False)
     if not done.returncode:
         stem.with_suffix(".yaml").write_text(done.stdout, "utf-8")
     return done
