@@ -27,7 +27,7 @@ data "aws_ec2_instance_type_offerings" "node" {
 # Helm would otherwise reject a mistake in chart_values only after the cluster has been created.
 data "helm_template" "chart_values" {
   provider = helm.offline
-  count    = local.install_store && local.is_new && length(concat(var.chart_values, local.restore_values)) > 0 ? 1 : 0
+  count    = local.install_store && local.is_new && length(concat(local.chart_values, local.restore_values)) > 0 ? 1 : 0
 
   name         = "emporium"
   namespace    = local.namespace
@@ -45,7 +45,7 @@ data "helm_template" "chart_values" {
     local.tls_values,
     # check_shop rejects a plain shop, and names the variables to set.
     [yamlencode({ acknowledge = { plainHttp = local.balancer_has_certificate || local.plain_shop } })],
-    var.chart_values,
+    local.chart_values,
   )
 }
 
@@ -69,7 +69,7 @@ locals {
   ])
 
   # chart_values, or the values of an adopted release, can shrink the store.
-  has_default_size = local.install_store && length(var.chart_values) == 0 && !local.predates_store
+  has_default_size = local.install_store && length(local.chart_values) == 0 && !local.predates_store
 
   node_types       = data.aws_ec2_instance_type.node
   node_count       = 3 * var.nodes_per_zone.desired
@@ -101,6 +101,11 @@ resource "terraform_data" "check_environment" {
     precondition {
       condition     = var.restore_if_exists != false || !local.archive
       error_message = "restore_if_exists cannot be false: an empty store would sell the archived stock again. Remove the variable."
+    }
+
+    precondition {
+      condition     = path.module == path.root || !can(jsondecode(file("${path.module}/make_override.tf.json")).variable)
+      error_message = "${path.module}/make_override.tf.json holds the variables of another environment, which this module would inherit. Use a separate checkout as the module's source."
     }
   }
 }

@@ -1,5 +1,5 @@
-# Records the variables of the last apply, so that `make aws-install` and `make aws-down` work
-# without VARS. Unlike `input`, `triggers_replace` is not copied to an attribute that plans show.
+# Records the variables of the last apply, which the make targets turn into defaults (see targets/).
+# Unlike `input`, `triggers_replace` is not copied to an attribute that plans show.
 resource "terraform_data" "inputs" {
   triggers_replace = sensitive(jsonencode({
     admin_principal_arns     = var.admin_principal_arns
@@ -12,6 +12,7 @@ resource "terraform_data" "inputs" {
     cert_manager             = var.cert_manager
     chart_values             = var.chart_values
     check_account            = var.check_account
+    extra_chart_values       = var.extra_chart_values
     force_delete_images      = var.force_delete_images
     image_registry           = var.image_registry
     image_tag                = var.image_tag

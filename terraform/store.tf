@@ -2,10 +2,11 @@ locals {
   has_range     = length(local.allowed_cidrs) > 0
   install_store = coalesce(var.install_store, local.has_range)
   build_images  = local.install_store && var.image_registry == "" && var.image_tag == ""
+  chart_values  = concat(var.chart_values, var.extra_chart_values)
 
   # The chart's object names, which chart_values can change. The last document wins.
   namespace  = "emporium"
-  overrides  = reverse([for document in var.chart_values : try(yamldecode(document), {})])
+  overrides  = reverse([for document in local.chart_values : try(yamldecode(document), {})])
   chart_name = coalesce(concat([for values in local.overrides : try(values.nameOverride, "")], ["emporium"])...)
   fullname = coalesce(concat(
     [for values in local.overrides : try(values.fullnameOverride, "")],
@@ -59,7 +60,7 @@ locals {
     local.restore_values,
     local.tls_values,
     local.acknowledged_values,
-    var.chart_values,
+    local.chart_values,
   )
 }
 

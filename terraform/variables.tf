@@ -319,6 +319,21 @@ variable "chart_values" {
   }
 }
 
+variable "extra_chart_values" {
+  description = "YAML documents that override `chart_values`. `make aws-install VALUES=file` sets it."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition = alltrue([
+      for document in var.extra_chart_values :
+      can(keys(yamldecode(document))) || can(regex("^(\\s|---|(?m:#.*$))*$", document))
+    ])
+    error_message = "extra_chart_values (VALUES) must contain YAML mappings, such as \"edition: toys\"."
+  }
+}
+
 variable "spread" {
   description = "Pod placement on nodes: `none`, `soft` or `nodes` (one node per pod; use `sizes/separate.tfvars`). Empty keeps the chart's setting."
   type        = string

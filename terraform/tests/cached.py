@@ -1,4 +1,4 @@
-"""Tools that the checks need and `make` doesn't install; each is made once, in the user's cache
+"""Tools that the tests need and `make` doesn't install; each is made once, in the user's cache
 folder."""
 
 import fcntl

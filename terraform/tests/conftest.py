@@ -1,91 +1,24 @@
-"""A copy of the checkout, and the AWS mock."""
+"""The fixtures of the Terraform tests."""
 
-import json
 import os
-import select
-import shutil
-import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from dataclasses import dataclass
-from http.client import HTTPConnection
 from pathlib import Path
-from typing import Any
 
 import pytest
 
+sys.path.insert(0, str(Path(__file__).resolve().parent))
+
 import cached
 import provider
+from checkouts import TERRAFORM, Checkout, StandIn, copy, helper, script
 from emporium_tools import terraform
 
-ROOT = Path(__file__).resolve().parents[2]
-# CI runs these tests at the lowest priority, so the limits only detect a hang.
-START_S = 600
-RUN_S = 1500
-COPIED = ("terraform", "charts", "images", "requirements", "services")
-MAKE = shutil.which("make") or "make"
-RANGE = 'api_allowed_cidrs = ["203.0.113.7/32"]\n'
 DOCKER = """\
-#!/bin/sh
 [ "$1" != login ] || cat >/dev/null
 echo "$* $REGISTRY $VERSION $PLATFORMS" >>"$HOME/docker.log"
 """
-
-
-@dataclass(frozen=True)
-class StandIn:
-    """An AWS that only this test run knows."""
-
-    address: str
-    programs: Path
-
-    @property
-    def environment(self) -> dict[str, str]:
-        """Variables that direct Terraform and AWS's command line to the stand-in only."""
-        return {
-            "AWS_ENDPOINT_URL": self.address,
-            # S3 Control prefixes the host with the account ID, and that name does not resolve.
-            "HTTP_PROXY": self.address,
-            "NO_PROXY": "127.0.0.1",
-            "AWS_ACCESS_KEY_ID": "testing",
-            "AWS_SECRET_ACCESS_KEY": "testing",
-            "AWS_REGION": "us-east-1",
-            "AWS_DEFAULT_REGION": "us-east-1",
-            "AWS_EC2_METADATA_DISABLED": "true",
-            "AWS_CONFIG_FILE": os.devnull,
-            "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-            "CHECKPOINT_DISABLE": "1",
-            "TF_IN_AUTOMATION": "1",
-            "TF_VAR_stand_in": "true",
-            "GOGC": "400",  # every command decodes the provider's large schema
-        }
-
-    def ask(self, *words: str) -> Any:
-        """Ask it with AWS's own command line."""
-        done = subprocess.run(
-            [str(self.programs / "aws"), *words, "--output", "json"],
-            env={**os.environ, **self.environment},
-            capture_output=True,
-            text=True,
-            timeout=START_S,
-            check=False,
-        )
-        assert done.returncode == 0, done.stderr
-        return json.loads(done.stdout or "null")
-
-    def control(self, command: str) -> None:
-        """Send one of the mock's own commands; see stand_in/eks_memory.py."""
-        with closing(HTTPConnection(self.address.removeprefix("http://"), timeout=RUN_S)) as mock:
-            mock.request("POST", f"/mock/{command}")
-            assert mock.getresponse().status == 200
-
-    def tagged(self, name: str, key: str = "emporium:environment") -> list[str]:
-        """The ARNs of all resources with an environment's tag."""
-        words = ("resourcegroupstaggingapi", "get-resources", "--tag-filters")
-        found = self.ask(*words, f"Key={key},Values={name}")
-        return [each["ResourceARN"] for each in found["ResourceTagMappingList"]]
 
 
 @pytest.fixture
@@ -101,98 +34,26 @@ def stand_in() -> Iterator[StandIn]:
         yield StandIn(address, Path(folder))
 
 
-@contextmanager
-def helper(module: str, *words: str) -> Iterator[str]:
-    """A module of the stand-in's environment, which runs until its input closes: its first line."""
-    process = subprocess.Popen(
-        [cached.programs(cached.STAND_IN) / "python", "-m", module, *words],
-        cwd=Path(__file__).parent,
-        # The packages are installed uncompiled, so bytecode has to be cached on first import.
-        env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""},
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-    )
-    assert process.stdin is not None
-    assert process.stdout is not None
-    with process.stdin, process.stdout:
-        readable, _, _ = select.select([process.stdout], [], [], START_S)
-        try:
-            yield process.stdout.readline().strip() if readable else ""
-        finally:
-            process.stdin.close()
-            process.wait(START_S)
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the option that `make terraform-check-full` uses."""
-    parser.addoption(
-        "--no-reattach",
-        action="store_true",
-        help="let Terraform start the provider for each command, as it does for users",
-    )
-
-
 @pytest.fixture
-def attachment(request: pytest.FixtureRequest, stand_in: StandIn) -> Iterator[dict[str, str]]:
+def attachment(stand_in: StandIn) -> Iterator[dict[str, str]]:
     """The variables that attach Terraform to this test's provider process."""
-    if request.config.getoption("--no-reattach"):
-        yield {}
-    else:
-        with provider.running(stand_in.environment) as variables:
-            yield variables
+    with provider.running(stand_in.environment) as variables:
+        yield variables
 
 
-@dataclass
-class Checkout:
-    """A copy of the files that Terraform and the make targets use."""
-
-    root: Path
-    environment: dict[str, str]
-
-    def run(self, *command: str | Path, code: int = 0) -> str:
-        """The output of a command that must exit with `code`."""
-        done = subprocess.run(
-            command,
-            cwd=self.root,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=RUN_S,
-            check=False,
-        )
-        assert done.returncode == code, done.stdout[-4000:] + done.stderr[-4000:]
-        return done.stdout + (done.stderr if code else "")
-
-    def make(self, *words: str, code: int = 0) -> str:
-        """Run a make target. make exits with 2 after any failure."""
-        return self.run(
-            MAKE, "-f", "terraform/aws.mk", f"PYTHON={sys.executable}", *words, code=code
-        )
-
-    def terraform(self, *words: str, code: int = 0) -> str:
-        """Run plain Terraform."""
-        return self.run("terraform", "-chdir=terraform", *words, code=code)
-
-    def changes(self, plan: str) -> dict[str, Any]:
-        """The changes of a saved plan, by address."""
-        found = json.loads(self.terraform("show", "-json", plan))["resource_changes"]
-        return {
-            each["address"]: each["change"]
-            for each in found
-            if each["change"]["actions"] != ["no-op"]
-        }
-
-    def write(self, name: str, text: str) -> None:
-        """Write a file, relative to the root."""
-        (self.root / name).write_text(text, "utf-8")
-
-
-@pytest.fixture
-def plain_checkout(tmp_path: Path) -> Checkout:
-    """A copy without any tool on its PATH."""
-    return Checkout(copy(tmp_path), {"PATH": str(tmp_path / "no-tools")})
+@pytest.fixture(scope="module")
+def configuration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Checkout]:
+    """An initialized copy with its `terraform test` files, for commands that do not call AWS."""
+    home = tmp_path_factory.mktemp("configuration")
+    root = copy(home)
+    (TERRAFORM / "tests").copy(root / "terraform/tests", follow_symlinks=False)
+    nowhere = StandIn("http://127.0.0.1:1", home).environment
+    del nowhere["TF_VAR_stand_in"]
+    with provider.running(nowhere) as attachment:
+        environment = terraform.environment() | attachment | {"HOME": str(home), "GOGC": "400"}
+        copied = Checkout(root, environment | {"TF_CLI_ARGS": "-no-color"})
+        copied.terraform("init", "-backend=false")
+        yield copied
 
 
 @pytest.fixture
@@ -202,8 +63,7 @@ def checkout(tmp_path: Path, stand_in: StandIn, attachment: dict[str, str]) -> C
     programs.mkdir()
     for name in ("helm", "kubectl"):
         (programs / name).symlink_to(cached.tool(name))
-    (programs / "docker").write_text(DOCKER, "utf-8")
-    (programs / "docker").chmod(0o755)
+    script(programs / "docker", DOCKER)
     environment = terraform.environment() | stand_in.environment | attachment
     environment |= {
         "PATH": os.pathsep.join([str(programs), str(stand_in.programs), environment["PATH"]]),
@@ -214,16 +74,3 @@ def checkout(tmp_path: Path, stand_in: StandIn, attachment: dict[str, str]) -> C
         **dict.fromkeys(("TF_CLI_ARGS_apply", "TF_CLI_ARGS_destroy"), "-parallelism=40"),
     }
     return Checkout(copy(tmp_path), environment)
-
-
-def copy(folder: Path, source: Path = ROOT) -> Path:
-    """Copy a checkout, without any state, backend or variables of its user."""
-    root = folder / "checkout"
-    ignored = shutil.ignore_patterns(
-        *("tests", "__pycache__", ".terraform", "*.tfstate*", "*override.tf"),
-        *("terraform.tfvars*", "*.auto.tfvars*"),
-    )
-    for name in COPIED:
-        shutil.copytree(source / name, root / name, ignore=ignored)
-    shutil.copy(source / "pyproject.toml", root)
-    return root

@@ -507,6 +507,20 @@ run "rejects_invalid_chart_values" {
   expect_failures = [var.chart_values]
 }
 
+run "rejects_a_file_name_in_extra_chart_values" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    extra_chart_values = ["values.yaml"]
+  }
+
+  expect_failures = [var.extra_chart_values]
+}
+
 run "rejects_invalid_spread" {
   command = plan
 

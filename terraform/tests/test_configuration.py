@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from checkouts import TERRAFORM
 from emporium_tools import terraform
 
-TERRAFORM = Path(__file__).resolve().parents[1]
+pytestmark = pytest.mark.ci
 MODULES = sorted(path for path in (TERRAFORM / "modules").iterdir() if path.is_dir())
 CONFIGURATIONS = [TERRAFORM, TERRAFORM / "bootstrap", *MODULES]
 AWS_CONFIGURATIONS = [
@@ -106,3 +107,9 @@ def test_a_size_has_valid_values(size: Path, tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
     # Terraform only warns of an unknown variable.
     assert "undeclared" not in done.stdout + done.stderr
+
+
+def test_the_state_records_every_variable() -> None:
+    """The make targets would reset any other variable to its default."""
+    recorded = re.findall(r"(\w+) += var\.\1\n", (TERRAFORM / "state.tf").read_text("utf-8"))
+    assert set(recorded) == set(blocks(TERRAFORM / "variables.tf", "variable"))

@@ -1,10 +1,11 @@
 """The examples are planned, on the stand-in: as modules of one configuration, so in one plan."""
 
-from pathlib import Path
+import pytest
 
-from conftest import Checkout
+from checkouts import TERRAFORM, TEST_S, Checkout
 
-EXAMPLES = Path(__file__).resolve().parents[1] / "examples"
+pytestmark = [pytest.mark.release, pytest.mark.timeout(TEST_S)]
+EXAMPLES = TERRAFORM / "examples"
 CLUSTER = "module.emporium.module.cluster"
 PLANNED = {
     "default": f"{CLUSTER}.aws_eks_cluster.this",

@@ -1,14 +1,14 @@
 """Applies that fail halfway, and their documented remedies, on the AWS mock."""
 
+import os
 import signal
 import subprocess
-import sys
 
 import pytest
 
-from conftest import RANGE, RUN_S
+from checkouts import MAKE, RANGE, RUN_S, TEST_S
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.release, pytest.mark.timeout(TEST_S)]
 LOG_GROUP = "--log-group-name=/aws/eks/emporium/cluster"
 
 
@@ -21,18 +21,18 @@ def test_a_failed_creation_is_resumed(checkout, stand_in):
     stand_in.ask("logs", "delete-log-group", LOG_GROUP)
 
     stand_in.control("cluster-status/CREATING")
-    command = (sys.executable, "terraform/aws.py", "up", "--yes")
-    with subprocess.Popen(command, cwd=checkout.root, env=checkout.environment) as process:
+    with subprocess.Popen(
+        [MAKE, "aws-up", "YES=1"], cwd=checkout.root, env=checkout.environment, process_group=0
+    ) as process:
         try:
             stand_in.control("wait-for-describe-cluster")
         finally:
-            process.send_signal(signal.SIGINT)
-        assert process.wait(RUN_S) == 130
+            os.killpg(process.pid, signal.SIGINT)
+        assert process.wait(RUN_S) != 0
 
     stand_in.control("cluster-status/FAILED")
-    assert "delete-cluster" in checkout.make("aws-up", "YES=1", code=2)
+    assert "essential" in checkout.make("aws-up", "YES=1", code=2)
     stand_in.control("cluster-status/ACTIVE")
-    assert "aws-up" in checkout.make("aws-plan", code=2).splitlines()[-2]
     created = ("eks", "describe-cluster", "--name=emporium", "--query=cluster.createdAt")
     first = stand_in.ask(*created)
     checkout.make("aws-up", "YES=1")

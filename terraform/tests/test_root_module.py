@@ -8,27 +8,10 @@ import subprocess
 
 import pytest
 
-import check
-import provider
+from checkouts import RUN_S, TERRAFORM
 
-PLATFORM = re.compile(
-    r"module\.(backup|cluster|network|load_balancer_controller)\.aws_|aws_\w+\.archive"
-)
+pytestmark = pytest.mark.ci
 UNKNOWN = {"address": "", "plan": "", "vcpus": ""}
-
-
-def test_the_store_is_removed_while_the_platform_exists():
-    """The removal of the load balancer and volumes precedes that of every platform resource."""
-    with check.configuration() as (copy, environment), provider.running({}) as attachment:
-        check.run("terraform", "init", cwd=copy, **environment, **attachment)
-        graph = check.run("terraform", "graph", cwd=copy, **environment, **attachment)
-    edges = re.findall(r'"(\S+)" -> "(\S+)"', graph)
-    outliving = {"module.store.terraform_data.cleanup"}
-    while more := {target for source, target in edges if source in outliving} - outliving:
-        outliving |= more
-    platform = {node for edge in edges for node in edge if PLATFORM.match(node)}
-    assert "module.cluster.aws_eks_addon.after_nodes" in platform
-    assert platform - outliving == set()
 
 
 @pytest.mark.parametrize(
@@ -50,7 +33,7 @@ def test_preflight_reports_only_the_facts_it_could_determine(tmp_path, script, f
     for name in ("aws", "curl") if script else ():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n", "utf-8")
         (tmp_path / name).chmod(0o755)
-    command = ["sh", check.HERE / "preflight.sh", "us-east-1", "cli", "address", "account"]
+    command = ["sh", TERRAFORM / "preflight.sh", "us-east-1", "cli", "address", "account"]
     output = subprocess.check_output(command, env={"PATH": os.fspath(tmp_path)}, timeout=600)
     assert json.loads(output) == facts
 
@@ -70,7 +53,8 @@ def test_preparation_waits_for_an_installed_cert_manager(tmp_path, discovery_sta
     environment = dict.fromkeys(("NAMESPACE", "RELEASE", "STORAGE_CLASS"), "shop")
     environment |= {"KUBECONFIG_BASE64": "e30=", "MAKE_DEFAULT": "false", "ADOPT": "true"}
     environment["PATH"] = f"{tmp_path}:{os.environ['PATH']}"
-    check.run("sh", check.HERE / "modules/store/scripts/prepare.sh", cwd=tmp_path, **environment)
+    command = ["sh", TERRAFORM / "modules/store/scripts/prepare.sh"]
+    subprocess.run(command, cwd=tmp_path, env=environment, timeout=RUN_S, check=True)
     assert (tmp_path / "requests").read_text().count("Issuer") == dry_runs
 
 
@@ -79,7 +63,7 @@ def test_the_root_records_consent_under_the_scope_that_a_module_checks(module):
     """Otherwise a destroy that sets only keep_data=false leaves billed data behind."""
 
     def with_default_names(path):
-        return re.sub(r"\$\{[\w.]+\}", "emporium", (check.HERE / path).read_text("utf-8"))
+        return re.sub(r"\$\{[\w.]+\}", "emporium", (TERRAFORM / path).read_text("utf-8"))
 
     (scope,) = re.findall(r'scope += (".+")', with_default_names(f"modules/{module}/main.tf"))
     assert scope in with_default_names("store.tf")

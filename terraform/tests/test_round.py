@@ -7,9 +7,10 @@ import sys
 import pytest
 
 import provider
-from conftest import RANGE, Checkout, copy
+from checkouts import RANGE, TEST_S, Checkout, copy
 from emporium_tools import releases
 
+pytestmark = [pytest.mark.release, pytest.mark.timeout(TEST_S)]
 OPTIONS = """\
 nat_gateways             = 3
 architecture             = "arm64"
@@ -59,7 +60,7 @@ def load_balancer_groups(stand_in):
     ("options", "keep_data"),
     [
         pytest.param("", "false", id="default"),
-        pytest.param(OPTIONS + "keep_data = false", "true", id="options", marks=pytest.mark.long),
+        pytest.param(OPTIONS + "keep_data = false", "true", id="options"),
     ],
 )
 def test_apply_and_destroy(checkout, stand_in, options, keep_data):
@@ -92,8 +93,6 @@ def test_apply_and_destroy(checkout, stand_in, options, keep_data):
     leave_security_group(stand_in, outputs["vpc_id"]["value"])
     other_vpc = stand_in.ask("ec2", "create-vpc", "--cidr-block=10.0.0.0/16")["Vpc"]["VpcId"]
     unrelated = leave_security_group(stand_in, other_vpc)
-    if not options:  # the last apply cannot consent to a deletion
-        assert "are kept" in checkout.make("aws-down", code=2)
 
     output = terraform("destroy", "-auto-approve", f"-var=keep_data={keep_data}")
     assert terraform("state", "list") == ""
@@ -110,7 +109,6 @@ def test_apply_and_destroy(checkout, stand_in, options, keep_data):
         assert any(part in arn for part in listed_after_deletion)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("release", ["b93e8d8", "c35b047"])
 def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release):
     """A fresh checkout finds the S3 state, and neither duplicates, replaces nor downgrades."""
@@ -154,7 +152,6 @@ def test_a_released_environment_is_adopted(checkout, stand_in, tmp_path, release
     assert buckets(stand_in) == []
 
 
-@pytest.mark.long
 def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tmp_path):
     """Until then, applies change only the record of the variables. It then keeps its bucket."""
     old = Checkout(copy(tmp_path / "old", releases.checkout("92a41824")), checkout.environment)
@@ -183,7 +180,6 @@ def test_an_environment_of_0_2_0_archives_only_when_asked(checkout, stand_in, tm
     assert buckets(stand_in) == []
 
 
-@pytest.mark.long
 def test_an_environment_of_0_3_0_changes_only_its_roles(checkout, stand_in, tmp_path):
     """The catalog gets one to read the archive. Only daily backups keep the backup Job's role."""
     old = Checkout(copy(tmp_path / "old", releases.checkout("5968580d")), checkout.environment)
@@ -202,6 +198,21 @@ def test_an_environment_of_0_3_0_changes_only_its_roles(checkout, stand_in, tmp_
     assert [changes[address]["actions"] for address in role & set(changes)] == [["update"]]
     checkout.terraform("destroy", "-auto-approve", "-var=keep_data=false")
     assert buckets(stand_in) == []
+
+
+def test_an_environment_of_the_targets_of_0_8_0_keeps_its_variables(checkout, tmp_path):
+    """They are only in its state. The targets restore them, also for plain Terraform."""
+    old = Checkout(copy(tmp_path / "old", releases.checkout("dc1c415c")), checkout.environment)
+    old.write("my.tfvars", RANGE + OPTIONS + 'vpc_cidr = "10.99.0.0/16"\nkeep_data = false')
+    old.run(sys.executable, "terraform/aws.py", "up", "--yes", "--var-file=my.tfvars")
+    checkout.write("terraform/terraform.tfstate", old.terraform("state", "pull"))
+
+    checkout.make("aws-plan")
+    assert set(checkout.changes("../output/aws/emporium/plan")) == {"terraform_data.inputs"}
+    checkout.terraform("plan", "-out=plan")
+    assert [address for address in checkout.changes("plan") if "aws_" in address] == []
+    variables = json.loads(checkout.terraform("show", "-json", "plan"))["variables"]
+    assert (variables["public_shop"], variables["keep_data"]) == ({"value": False}, {"value": True})
 
 
 def test_a_request_that_is_sent_again_gets_its_first_response(stand_in) -> None:

@@ -9,7 +9,7 @@ import pytest
 from tests.support.repository import ROOT
 
 
-@pytest.mark.parametrize("target", ["install", "cluster-packages", "aws-plan"])
+@pytest.mark.parametrize("target", ["install", "cluster-packages"])
 def test_a_target_passes_over_an_old_python3(target, tmp_path):
     """The system's own Python is often older than the one that the user has installed."""
     (tmp_path / "old.py").write_text(
