@@ -70,8 +70,10 @@ endef
 aws_reject_local_state = ! grep -qs '"managed"' $(aws_dir)/terraform.tfstate || \
   $(call aws_fail,the local state has resources; move it to S3 as described in docs/operating/aws.md)
 
-# The state is in the bucket of terraform/bootstrap if that exists, and otherwise local.
+# The state is in the bucket of terraform/bootstrap if that exists, and otherwise local. The first
+# line stops a dry run that lacks -n, because the target is another target's prerequisite.
 define aws_open
+$(if $(filter-out 0,$(DRY_RUN)),@! echo "Dry run: nothing is run")
 @case $(call quote,$(aws_name)$(aws_region)) in *[!a-z0-9-]*) \
   $(call aws_fail,NAME and REGION allow only lowercase letters and digits and hyphens) ;; esac
 @$(call aws_require,terraform aws)

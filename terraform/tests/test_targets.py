@@ -125,13 +125,16 @@ def test_plain_terraform_has_the_variables_of_the_targets(fake):
 
 @pytest.mark.ci
 def test_dry_runs_need_no_tools_and_write_nothing(fake):
-    """DRY_RUN also works as an environment variable, unlike YES."""
-    before = set(fake.root.rglob("*"))
-    fake.environment = {"PATH": "/nowhere", "DRY_RUN": "1", "YES": "1"}
+    """DRY_RUN also works as an environment variable, unlike YES. It stops an indirect call."""
+    before, path = set(fake.root.rglob("*")), fake.environment["PATH"]
+    fake.environment |= {"PATH": "/nowhere", "DRY_RUN": "1", "YES": "1"}
     for target in TARGETS:
         output = fake.make(f"aws-{target}", "NAME=other", "UNLOCK=7", "S3_STATE=1")
         assert output.count("terraform -chdir=.aws-other force-unlock -force '7'") == 1
         assert "YES" in output.splitlines()[0]
+    fake.write("Makefile", MAKEFILE + "deploy: aws-up\n")
+    fake.environment["PATH"] = path
+    fake.make("deploy", "YES=1", code=2)
     assert set(fake.root.rglob("*")) == before
 
 
