@@ -289,7 +289,7 @@ def test_a_run_without_scenarios_hasnt_passed() -> None:
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        ("[lab]\ngraceful-deletion = 'x'", r"\[lab\]\n  allowed: ci, context, kind, own"),
+        ("[lab]\ngraceful-deletion = 'x'", r"\[lab\]\n  allowed: context, full, kind, own"),
         ("[full]\nunknown = 'x'", "'unknown'"),
         ("[full]\ngraceful-deletion = ' '", "graceful-deletion.*full"),
         ("ci = 1", "allowed"),

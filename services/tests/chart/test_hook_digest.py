@@ -53,7 +53,7 @@ def alternatives(schema, value, path=()):
         yield path, [{"other": "1"}, {"other": {}}]
 
 
-@pytest.mark.full
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_every_value_that_changes_a_hook_changes_an_ordinary_object():
     """The values come from values.yaml, so new ones are covered."""

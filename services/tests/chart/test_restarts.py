@@ -65,7 +65,9 @@ def test_adding_frontends_replaces_no_pod(autoscaling):
 )
 def test_only_a_change_to_its_pod_replaces_the_scenario_job(values, is_replaced):
     before, after = (
-        only_job(render("--set=client.job.enabled=true", *options))["metadata"]["name"]
+        render("--set=client.job.enabled=true", "--show-only=templates/client/job.yaml", *options)
         for options in ([], [f"--set={values}"])
     )
-    assert (before != after) is is_replaced
+    assert (
+        only_job(before)["metadata"]["name"] != only_job(after)["metadata"]["name"]
+    ) is is_replaced
