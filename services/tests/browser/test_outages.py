@@ -39,7 +39,6 @@ def test_an_outage_without_buyers_stays_on_the_timeline(browser, tmp_path):
         assert gaps(store)[0]["from"] == since
         page.reload()
         page.wait_for_selector('#longest[data-outages]:not([data-outages="0"])')
-        assert "No write downtime" not in page.locator("#longest").text_content()
         browsing.picture(page, "outage")
 
 

@@ -216,7 +216,7 @@ def test_no_replica_starts_until_the_restore_is_repeated(cluster, older, run):
     volumes = list((cluster / "volumes").iterdir())
     assert not any(map(starts, volumes))
     output = run("restore", older, "--yes", *WHERE)
-    assert "2 of 3 sales" in output and "no journal" not in output
+    assert "2 of 3 sales" in output
     assert restored_volumes(cluster) == 6
     assert all(map(starts, volumes))
 

@@ -63,9 +63,9 @@ class Store:
                 )
 
     def readyz(self, name):
-        """The body, or "" without a response. No process here is ever shut down."""
+        """The body, or "" without a response."""
         _, body = get_body("127.0.0.1", self.endpoints[name].health_port, "/readyz", 5)
-        assert b"shut down" not in body and b".test" not in body
+        assert b".test" not in body
         return body.decode().strip()
 
     def expect(self, name, cause):

@@ -105,9 +105,9 @@ class Buyer:
 
     def outcome(self):
         """After reconciliation: the active orders, the open pages' amounts and the money kept."""
-        report = self.app.test_cli_runner().invoke(args="reconcile", catch_exceptions=False).output
-        assert "remains paid" not in report and "not settled" not in report
+        errors = self.app.test_cli_runner().invoke(args="reconcile", catch_exceptions=False).stderr
         sessions = self.shop.stripe.sessions.values()
+        assert not any(each["id"] in errors for each in sessions), errors
         paid = [each for each in sessions if each["payment_status"] == "paid"]
         return (
             [(each.state, each.quantity) for each in self.orders() if each.state != "cancelled"],

@@ -50,16 +50,11 @@ def test_a_repetition_prints_the_current_stock(shop, restock):
     assert ": 77 in stock" in restock(forward(shop), "--key", "k" * 16, code=0).out
 
 
-def test_a_failure_before_the_write_says_that_nothing_changed(restock, monkeypatch):
-    """No key is needed then."""
+def test_only_a_first_attempt_can_say_that_nothing_changed(restock, monkeypatch):
+    """Before a repetition, an attempt may have been applied, so the user must keep its key."""
     monkeypatch.setattr(edit_item, "operator_of", lambda arguments: operator_of(arguments, 0))
     errors = restock(respond(502), code=1).err
     assert "nothing was changed" in errors and "--key" not in errors
-
-
-def test_a_failed_repetition_does_not_deny_the_first_attempt(restock, monkeypatch):
-    """That attempt may have been applied, so the user must keep its key."""
-    monkeypatch.setattr(edit_item, "operator_of", lambda arguments: operator_of(arguments, 0))
     errors = restock(respond(502), "--key", "k" * 16, code=1).err
     assert "nothing was changed" not in errors and f"--key {'k' * 16}" in errors
 
