@@ -32,6 +32,7 @@ descriptors.raise_limit()  # macOS starts with 256 open files, and some tests op
 
 # At the default of 700 allocations, garbage collection takes a third of the time to load the tests.
 gc.set_threshold(20_000)
+os.environ.setdefault("GOGC", "400")  # likewise for Helm and promtool
 
 # Werkzeug compiles two URL builders per route, which takes most of the time to create an app. The
 # tests create an app each and hardly build a URL, so they compile a builder when it is used.

@@ -38,7 +38,7 @@ def test_tests_that_switch_user_pass_in_a_private_checkout(tmp_path):
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     (tmp_path / ".venv").symlink_to(sys.prefix)
     files = [path.relative_to(ROOT) for path in files_that_switch_user()]
-    selection = "other_user and not (slow or long or acceptance)"
+    selection = "other_user and not (ci or full or release)"
     done = subprocess.run(
         [tmp_path / ".venv/bin/python", "-m", "pytest", "-q", "-m", selection, *files],
         cwd=tmp_path,

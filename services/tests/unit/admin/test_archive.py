@@ -1,4 +1,4 @@
-"""Archivers and restores, with a directory and, in the acceptance tests, a real S3 server."""
+"""Archivers and restores, with a directory and, in the full suite, a real S3 server."""
 
 import gzip
 import re
