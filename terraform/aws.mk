@@ -91,7 +91,7 @@ else case $$error in *NoSuchBucket*) ;; *) $(call aws_fail,$$error) ;; esac; fi
 @$(aws_terraform) init >/dev/null
 $(if $(1),,$(if $(call said,UNLOCK),$(aws_terraform) force-unlock -force $(call quote,$(UNLOCK))))
 @$(aws_terraform) state pull >$(aws_out)/state.json
-@$(aws_inspect)
+@$(call aws_inspect,)
 @$(call aws_fact,arguments) >$(aws_out)/arguments.json && $(call aws_save,saved)
 endef
 

@@ -18,7 +18,8 @@ def test_the_targets_in_order(checkout, stand_in, tmp_path):
     make = checkout.make
     checkout.write("my.tfvars", RANGE + "backup_bucket = true\nkeep_data = false\n")
     cost = make("aws-up", "VARS=my.tfvars", "YES=1").partition("USD per month")[2]
-    assert re.search(r"total +207\.\d\d", cost)  # the manual's 236, without the load balancer
+    total = float(re.search(r"total +(\S+)", cost)[1])
+    assert round(total) == 236 - 29  # the manual's default, without its load balancer
 
     make("aws-push")
     *_, registry, tag, platform = (tmp_path / "docker.log").read_text().split()

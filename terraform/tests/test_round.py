@@ -203,7 +203,7 @@ def test_an_environment_of_0_3_0_changes_only_its_roles(checkout, stand_in, tmp_
 def test_an_environment_of_the_targets_of_0_8_0_keeps_its_variables(checkout, tmp_path):
     """They are only in its state. The targets restore them, also for plain Terraform."""
     old = Checkout(copy(tmp_path / "old", releases.checkout("dc1c415c")), checkout.environment)
-    old.write("my.tfvars", RANGE + OPTIONS + 'vpc_cidr = "10.99.0.0/16"\nkeep_data = false')
+    old.write("my.tfvars", RANGE + 'spot = true\nvpc_cidr = "10.99.0.0/16"\nkeep_data = false')
     old.run(sys.executable, "terraform/aws.py", "up", "--yes", "--var-file=my.tfvars")
     checkout.write("terraform/terraform.tfstate", old.terraform("state", "pull"))
 
