@@ -88,7 +88,8 @@ def expect_https_proxy(terminal: Terminal, home: Path) -> None:
     terminal.run(f"{NGINX} -p ~/ -c nginx.conf -t")
     terminal.run(f"{NGINX} -p ~/ -c nginx.conf &")
     curl = (
-        "curl -sS --retry 20 --retry-connrefused --connect-to ::127.0.0.1: --cacert fullchain.pem"
+        "curl -sS --retry 30 --retry-delay 1 --retry-connrefused --connect-to ::127.0.0.1:"
+        " --cacert fullchain.pem"
         ' -H "Authorization: Bearer $(tail -n 1 ~/sale/read-token)" -w " %{http_code}"'
     )
     assert re.search('"Box kite".*\\s200', terminal.run(f"{curl} https://{KITE}"), re.DOTALL)
