@@ -6,6 +6,7 @@ the catalog group has formed. The order group needs no guard: it is rebuilt from
 
 from pathlib import Path
 
+from emporium.core.contracts.health.commands import FORCE_NEW
 from emporium.core.ops.files import JOURNAL, REJOIN, RESTORE
 from emporium.core.ops.paths import exists
 from emporium.local.errors import LocalError
@@ -30,12 +31,20 @@ def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
     order journal is taken as proof that the catalog had formed.
     """
     store = read_json(folder.store_file) if stopped else None
-    has_orders = store is not None and TRACKED not in store and _group_has_data(folder, "order")
-    if (_formed(folder) or has_orders) and not _group_has_data(folder, "catalog"):
+    is_untracked = store is not None and TRACKED not in store
+    has_orders = _group_has_data(folder, "order")
+    if (_formed(folder) or (is_untracked and has_orders)) and not _group_has_data(
+        folder, "catalog"
+    ):
+        remedy = (
+            f"rebuild them from the orders with {folder.command(f'{FORCE_NEW} catalog')}"
+            if has_orders
+            else f"run {folder.command('restore FILE')}; to start over with the initial stock,"
+            f" delete {folder.root}"
+        )
         raise LocalError(
             f"every catalog journal in {folder.root / 'replicas'} is missing",
-            f"with the store stopped, put the journals back or run {folder.command('restore FILE')}"
-            f"; to start over with the initial stock, delete {folder.root}",
+            f"with the store stopped, put the journals back or {remedy}",
         )
 
 
