@@ -41,7 +41,7 @@ class _Registering(msgspec.StructMeta):
 
     def __init__(self: Any, *_: object, **__: object) -> None:
         tag = self.__struct_config__.tag
-        if _kinds.setdefault(tag, self) is not self:
+        if self.__base__ is not msgspec.Struct and _kinds.setdefault(tag, self) is not self:
             raise ValueError(f"two records are called {tag}")
 
 

@@ -132,6 +132,7 @@ def test_nested_records_keep_their_types() -> None:
         ("[]", "expected a record"),
         ("[7]", "expected a record"),
         ('["Nobody", 1]', "unknown record 'Nobody'"),
+        ('["Record"]', "unknown record 'Record'"),
         ('["StaleEpoch"]', "StaleEpoch: .*length 2"),
         ('["StaleEpoch", 1, 2]', "StaleEpoch: .*length 1"),
         ('["StaleEpoch", "1"]', r"StaleEpoch: Expected `int`, got `str` - at `\$\[1\]`"),
