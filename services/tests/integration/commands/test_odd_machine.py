@@ -70,7 +70,7 @@ def test_a_user_without_passwd_entry_needs_a_folder(apart, reachable: Path) -> N
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("mode", [0o700, pytest.param(0o755, marks=pytest.mark.full), 0o777])
+@pytest.mark.parametrize("mode", [0o700, 0o755, 0o777])
 def test_the_folder_of_another_user_is_refused(apart, reachable: Path, mode: int) -> None:
     """`up` refuses it, whether it is readable or not, and changes nothing."""
     root = reachable / "theirs"

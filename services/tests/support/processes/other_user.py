@@ -16,11 +16,11 @@ def acting_as(user):
     """Switch the whole process to `user`. Modules are still imported as root."""
     find_and_load = importlib._bootstrap._find_and_load
 
-    def import_as_root(*arguments):
+    def import_as_root(*arguments, **options):
         current = os.geteuid()
         os.seteuid(0)
         try:
-            return find_and_load(*arguments)
+            return find_and_load(*arguments, **options)
         finally:
             os.seteuid(current)
 
