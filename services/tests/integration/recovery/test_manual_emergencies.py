@@ -65,13 +65,15 @@ def example(heading: str, language: str) -> str:
 
 def unit() -> str:
     """The systemd unit, with this installation's command."""
-    return example("As a systemd service", "ini").replace("/home/alice/.local/bin", str(PROGRAMS))
+    return example("As a systemd service", "ini").replace(
+        "/home/emporium/.local/bin", str(PROGRAMS)
+    )
 
 
 def start_service(terminal: Terminal, archive: Path) -> None:
     """Run the unit's command."""
     (command,) = re.findall(r"ExecStart=(.*)", unit())
-    terminal.up(command.replace(ARCHIVE, str(archive)).replace("--data /home/alice", "--data ~"))
+    terminal.up(command.replace(ARCHIVE, str(archive)).replace("--data /home/emporium", "--data ~"))
 
 
 def expect_https_proxy(terminal: Terminal, home: Path) -> None:
