@@ -200,30 +200,36 @@ format: $(READY) ## Format the code, and fix what can be fixed safely
 docs: $(READY) ## Regenerate the command, settings, metrics and Python references in docs/reference/
 	@$(RUN) -m emporium_tools.references
 
+# The release tests of the cluster tool start real clusters, so cluster-test runs them.
+ALL_LOCAL_TESTS = services/tests terraform/tests k8s-tests/unit \
+  $(if $(filter release,$(SUITE)),,k8s-tests/cluster/tests)
+
 .PHONY: test
 test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WORKERS=4)
 	@$(PYTEST) $(PARALLEL) --durations=10 \
 	  -m "$(or $(MARKERS_$(SUITE)),$(error SUITE must be ci, full or release, not '$(SUITE)'))" \
-	  $(or $(LOCAL_TESTS),$(if $(SUITE),$(ALL_LOCAL_TESTS))) $(ARGS)
-
-# The release tests of the cluster tool start real clusters, so cluster-test runs them.
-ALL_LOCAL_TESTS = services/tests terraform/tests k8s-tests/unit \
-  $(if $(filter release,$(SUITE)),,k8s-tests/cluster/tests)
-LOCAL_TESTS = $(filter-out $(CLUSTER_TESTS),$(TESTS:./%=%))
-SLICES = $(if $(TESTS),$(if $(LOCAL_TESTS),test) $(if $(CLUSTER_TESTS),e2e),test e2e)
+	  $(or $(strip $(TESTS)),$(if $(SUITE),$(ALL_LOCAL_TESTS))) $(ARGS)
 
 .PHONY: test-full
-test-full: test-packages ## Test the store, the pages and the chart, also on Kubernetes (TESTS=PATH)
-	@$(MAKE) --no-print-directory --keep-going $(SLICES) SUITE=full
+test-full: ## Test the store, the pages and the chart, also on Kubernetes (TESTS=PATH)
 
 .PHONY: test-release
-test-release: test-packages ## Run every test with all seeds and platforms, for hours (TESTS=PATH)
-	@$(MAKE) --no-print-directory --keep-going $(SLICES) \
-	  $(if $(TESTS),,test-platforms) SUITE=release
+test-release: ## Run every test with all seeds and platforms, for hours (TESTS=PATH)
+
+PATHS = $(patsubst $(CURDIR)/%,%,$(abspath $(TESTS)))
+# Runs target $(1) with the paths $(2), unless TESTS selects only other paths.
+slice = $(if $(if $(PATHS),$(2),all),$(MAKE) --no-print-directory --keep-going -j1 $(1) \
+  SUITE=$(@:test-%=%) TESTS="$(2)" NAMES= E2E_NAMES= || status=1;)
+
+test-full test-release: test-packages
+	$(if $(filter $(CURDIR) k8s-tests,$(PATHS)),$(error TESTS must name k8s-tests/tests on its own))
+	@status=0; $(call slice,test,$(filter-out k8s-tests/tests%,$(PATHS))) \
+	$(call slice,e2e,$(filter k8s-tests/tests%,$(PATHS))) \
+	$(if $(filter test-release,$@),$(call slice,test-platforms,)) exit $$status
 
 .PHONY: test-platforms
 test-platforms: MINUTES = 1
-test-platforms: test-lowest fuzz chart-memory images-compare compose-test cluster-test e2e-helm3 e2e-kind ## Run the release tests that need the machine to themselves
+test-platforms: cluster-packages test-lowest fuzz chart-memory images-compare compose-test cluster-test e2e-helm3 e2e-kind ## Run the release tests that need the machine to themselves
 
 apt_install = { echo "Installing $(1) ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
   apt-get -qq install -y --no-install-recommends $(1) >/dev/null; }

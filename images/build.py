@@ -170,8 +170,10 @@ def compare_clones(roles: Sequence[str]) -> None:
     """Build the last commit from two clones: one with cached layers; one without any, in another
     folder, with a stricter umask. Raises ToolError unless each image has the same digest."""
     if docker.answers():
-        print("Comparison skipped: Docker builds depend on an external base image")
-        return
+        raise ToolError(
+            "Docker builds depend on an external base image, so they cannot be compared",
+            "stop Docker, to build with buildah",
+        )
     with tempfile.TemporaryDirectory(prefix="emporium-clones-") as name:
         one, other = Path(name) / "one", Path(name) / "the" / "other"
         cached = _digests_of_clone(ROOT, one, roles)

@@ -28,7 +28,8 @@ def shell(tmp_path):
     """Runs commands in the checkout, and shows and returns their output. Each must succeed."""
     if not os.environ.get("DOCKER_HOST", "").endswith("/kind/docker.sock"):
         pytest.fail("run these tests with `make e2e-kind`, because they delete every kind cluster")
-    env = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "ARGS")}
+    dropped = ("MAKEFLAGS", "ARGS", "SUITE", "CI")  # kind cannot run every test of CI
+    env = {name: value for name, value in os.environ.items() if name not in dropped}
 
     def run(commands):
         # A file, because a background command would keep a pipe open.

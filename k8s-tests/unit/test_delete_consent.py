@@ -25,6 +25,7 @@ resource "terraform_data" "data" {
 KEEP = "-var=keep_data=true"
 
 
+@pytest.mark.full
 @pytest.mark.timeout(600)  # the first test installs Terraform
 @pytest.mark.parametrize(
     ("commands", "outcome"),

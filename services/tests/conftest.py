@@ -18,8 +18,6 @@ from emporium.testing.plugin import emporium_store  # noqa: F401
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "browser": "local", "simulation": "simulation"}
-NEED_TOOLS = ("browser", "chart")
-"""`make test` needs only Python, so these directories belong to the full suite."""
 
 LONGEST = (
     *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
@@ -138,9 +136,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         for folder, mark in MARK_OF_FOLDER.items():
             if item.path.is_relative_to(TESTS / folder):
                 item.add_marker(mark)
-        needs_tools = any(item.path.is_relative_to(TESTS / folder) for folder in NEED_TOOLS)
-        if needs_tools and not item.get_closest_marker("ci"):
-            item.add_marker("full")
     if config.getoption("--reverse"):
         files = groupby(items, lambda item: item.path)
         items[:] = [item for _, tests in files for item in reversed(list(tests))]

@@ -19,7 +19,7 @@ from tests.support.repository import SERVICES
 
 # The other thread is xdist's, which a forked child does not use.
 pytestmark = [
-    pytest.mark.release,
+    pytest.mark.full,
     pytest.mark.filterwarnings("ignore:This process .* multi-threaded"),
 ]
 

@@ -34,7 +34,7 @@ def test_promises_hold_in_every_seed(seeds: range) -> None:
         if result.failure:
             failures.append(f"seed {result.seed}: {result.failure}")
     assert not failures, "\n".join(failures)
-    assert len(seeds) < ENOUGH_SEEDS or not missing(counts)
+    assert seeds != SEEDS[1] or not missing(counts)
 
 
 @pytest.mark.full

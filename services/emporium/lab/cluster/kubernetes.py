@@ -22,10 +22,9 @@ from signal import SIGKILL
 from typing import Any, Final, Protocol
 
 import requests
-from urllib3.exceptions import ProtocolError
+from urllib3.exceptions import HTTPError, ProtocolError
 lazy from kubernetes import client, config
 lazy from kubernetes.client.exceptions import ApiException
-lazy from urllib3.exceptions import HTTPError
 
 from emporium.admin.public_ports import PublicPorts
 from emporium.core.contracts.roles import GROUPS

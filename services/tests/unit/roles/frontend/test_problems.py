@@ -1,6 +1,6 @@
 """Every kind of problem, from the replicas' statuses to every consumer.
 
-`charts/alerts.py` continues from the metric, and `browser/test_health.py` from `/v1/cluster`.
+`tests/chart/alerts.py` continues from the metric, and `browser/test_health.py` from `/v1/cluster`.
 """
 
 import json
