@@ -20,11 +20,10 @@ TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "browser": "local", "simulation": "simulation"}
 
 LONGEST = (
-    *("test_rolling_upgrade.py", "test_scenarios_local.py", "test_measures.py", "test_lessons.py"),
-    *("test_group_size.py", "test_package.py", "test_readme.py", "test_flash_sale.py"),
-    *("test_real_store.py", "test_modes.py", "test_token_rotation.py"),
+    *("test_planted.py", "test_design_tests.py", "test_scenarios_local.py", "test_static.py"),
+    *("test_rolling_upgrade.py", "test_old_data.py", "test_simulation.py", "test_alerts.py"),
 )
-"""Integration files that would keep one worker busy after the others have finished."""
+"""Files that would keep one worker busy after the others have finished."""
 
 descriptors.raise_limit()  # macOS starts with 256 open files, and some tests open more sockets
 
@@ -125,9 +124,9 @@ def pytest_make_collect_report(collector: pytest.Collector):
 
 
 def _rank(item: pytest.Item) -> int:
-    if not item.get_closest_marker("local"):
-        return len(LONGEST) + 1
-    return LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST)
+    if item.path.name in LONGEST:
+        return LONGEST.index(item.path.name)
+    return len(LONGEST) + (not item.get_closest_marker("local"))
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

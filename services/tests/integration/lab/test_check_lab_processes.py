@@ -136,7 +136,7 @@ def test_the_corrected_store_passes(tmp_path, monkeypatch):
     assert not running_in(tmp_path)
 
 
-@pytest.mark.full
+@pytest.mark.release
 def test_grading_finds_a_failover_bug_behind_a_race(tmp_path):
     """`setup` leaves the damaged file, so the kills need a new copy."""
     lesson_store(tmp_path, edits=LEAN + BREAKS_ON_DISK + DEAD_LEADER)
@@ -150,7 +150,7 @@ def quick_store(path, bugs=()):
     edit(path / "lab.toml", "failover_seconds = 2", "failover_seconds = 0")
 
 
-@pytest.mark.full
+@pytest.mark.release
 def test_a_gap_in_replication_is_blamed_on_crash(tmp_path):
     """The lowest ID leads, so the gap shows only after the followers have restarted."""
     quick_store(tmp_path)
@@ -160,7 +160,7 @@ def test_a_gap_in_replication_is_blamed_on_crash(tmp_path):
     assert violations(check_lab(tmp_path, "--checks", "crash")[1]) == {"crash": "lost_order"}
 
 
-@pytest.mark.full
+@pytest.mark.release
 def test_invisible_orders_leave_the_kills_unchecked(tmp_path):
     """The stock says nothing about order replicas."""
     quick_store(tmp_path, bugs=[7])
@@ -170,7 +170,7 @@ def test_invisible_orders_leave_the_kills_unchecked(tmp_path):
     assert (status, with_verdict(report, "not checked")) == (2, ["crash", "recovery"])
 
 
-@pytest.mark.full
+@pytest.mark.release
 def test_missed_orders_are_blamed_on_recovery(tmp_path):
     """They go missing during the Crash check, which still completes."""
     quick_store(tmp_path, bugs=[7])
@@ -179,7 +179,7 @@ def test_missed_orders_are_blamed_on_recovery(tmp_path):
     assert with_verdict(report, "passed") == ["crash"]
 
 
-@pytest.mark.full
+@pytest.mark.release
 @pytest.mark.parametrize("bug", FOUND_BY)
 def test_each_bug_of_the_lesson_fails_its_check(tmp_path, bug):
     """Alone, and as the first failure while the later bugs remain."""
@@ -192,7 +192,7 @@ def test_each_bug_of_the_lesson_fails_its_check(tmp_path, bug):
         assert len(bugs) > 1 or not others
 
 
-@pytest.mark.full
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("check", "change", "rule"),
     [
@@ -210,7 +210,7 @@ def test_the_optional_checks_find_more(tmp_path, check, change, rule):
     assert not running_in(tmp_path)
 
 
-@pytest.mark.full
+@pytest.mark.release
 @pytest.mark.parametrize("preset", designs())
 def test_the_presets_pass(tmp_path, preset):
     """000 and 001 are bookstores, 001 has no replicas, and the stocks of 002 need no restock."""

@@ -26,8 +26,10 @@ from emporium.lab.scenarios import own_items, purchase_scenarios, runner
 from emporium.lab.scenarios.context import Options
 from emporium.lab.scenarios.needs import Needs
 from emporium.lab.scenarios.purchase_scenarios import BALANCED
+from tests.support.load import LIGHT_LOAD
 from tests.support.other_clients import other_clients
 from tests.support.repository import ROOT
+from tests.support.sampling import sampled
 
 pytestmark = [pytest.mark.local, pytest.mark.timeout(600)]
 
@@ -112,7 +114,9 @@ def test_a_handover_does_not_pass_for_a_crash(design, test, tmp_path: Path, monk
 
 @pytest.mark.full
 @pytest.mark.parametrize(
-    "others", [contextlib.nullcontext, shopper_of_another_item], ids=["idle", "busy"]
+    "others",
+    sampled([shopper_of_another_item, contextlib.nullcontext], full=1),
+    ids=["busy", "idle"],
 )
 @pytest.mark.parametrize(
     ("bug", "design", "test", "symptom"),
@@ -152,7 +156,9 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
     monkeypatch.setattr(Needs, "unmet", lambda *_: "")  # a bug may show in the store's status
     if others is shopper_of_another_item:
         monkeypatch.setattr(own_items, "book", partial(book_after_an_order, own_items.book))
-    options = Options(shared=True, healthy_s=15, takeover_s=15, settle_s=15, purchases=60)
+    options = Options(
+        shared=True, healthy_s=15, takeover_s=15, settle_s=15, purchases=60, load=LIGHT_LOAD
+    )
     with store_of(design, tmp_path) as cluster, others(cluster):
         started.touch()
         (result,) = runner.run(cluster, [test], tmp_path, print, options).results
@@ -173,7 +179,7 @@ def test_a_bug_fails_its_test(bug, design, test, symptom, others, tmp_path, monk
 )
 def test_a_healthy_store_is_judged_beside_a_shopper(design, tests, skipped, tmp_path) -> None:
     """Only the checks that the shopper really disturbs are skipped."""
-    options = Options(shared=True, purchases=60)
+    options = Options(shared=True, purchases=60, load=LIGHT_LOAD)
     with store_of(design, tmp_path) as cluster, shopper_of_another_item(cluster):
         report = runner.run(cluster, tests.split(), tmp_path, print, options)
     assert report.passed, report.to_text()
