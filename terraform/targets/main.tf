@@ -42,7 +42,9 @@ locals {
   own_names = { saved = setunion(keys(local.decoded.own), try(local.previous["//"], [])), next = keys(local.decoded.own) }
   saved = merge(
     # An unfinished destroy has deleted the record.
-    { for name, each in try(local.previous.variable, {}) : name => each.default if length(local.applied) == 0 },
+    { for name, each in try(local.previous.variable, {}) : name => each.default if length(local.applied) == 0 && length(local.resources) > 0 },
+    # Only an explicit `true` publishes a private shop.
+    try(local.applied.public_shop, null) == false ? { public_shop = false } : {},
     { for name, value in local.restored : name => value if !contains(local.own_names.saved, name) && !contains(["null", "\"\"", "[]"], jsonencode(value)) },
   )
 

@@ -198,6 +198,29 @@ def test_the_variables_of_the_last_apply_come_from_the_state(fake):
 
 
 @pytest.mark.full
+def test_a_new_environment_inherits_nothing_from_a_destroyed_one(fake):
+    """A plain `terraform destroy` leaves the saved variables behind."""
+    fake.write("old.tfvars", RANGE + 'public_shop = true\nchart_values = ["a: 1"]')
+    fake.make("aws-up", "VARS=old.tfvars", "YES=1")
+    fake.terraform("destroy", "-auto-approve")
+    fake.make("aws-up", "VARS=my.tfvars", "YES=1")
+    assert applied(fake).items() >= {"public_shop": False, "chart_values": []}.items()
+
+
+@pytest.mark.full
+def test_a_private_shop_is_published_only_on_request(fake):
+    """Deleting its line from terraform.tfvars is no request."""
+    fake.write("terraform/terraform.tfvars", RANGE + "public_shop = false")
+    fake.make("aws-up", "YES=1")
+    fake.write("terraform/terraform.tfvars", RANGE)
+    fake.make("aws-install")
+    assert applied(fake)["public_shop"] is False
+    fake.write("terraform/terraform.tfvars", RANGE + "public_shop = true")
+    fake.make("aws-install")
+    assert applied(fake)["public_shop"] is True
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("own_vars", [False, True])
 def test_aws_down_deletes_data_only_if_its_own_vars_say_so(fake, own_vars):
     """Neither the VARS of an earlier target nor terraform.tfvars count."""
