@@ -9,13 +9,15 @@
 # DRY_RUN and KEEP_STATE, which only hold back, count from the environment too; the others only when
 # they are said to make itself: a NAME or a TAG that a shell happens to have is none of ours.
 said = $(if $(findstring command line,$(origin $(1))),$($(1)))
-switch = $(filter-out 0,$(call said,$(1)))
+switch = $(filter-out 0 no false,$(call said,$(1)))
 quote = '$(subst ','\'',$(1))'
 unsaid = $(strip $(foreach name,NAME REGION VARS UNLOCK YES VALUES TAG SPREAD S3_STATE,\
   $(if $(findstring environment,$(origin $(name))),$(name))))
 
 AWS_TARGETS := aws-plan aws-up aws-push aws-install aws-e2e aws-down aws-all
 ifneq ($(filter $(AWS_TARGETS),$(MAKECMDGOALS)),)
+.NOTPARALLEL:
+$(if $(findstring i,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),$(error -i would skip the checks that protect your data))
 MAKEFLAGS += $(if $(filter-out 0,$(DRY_RUN)),-n)
 $(if $(unsaid),$(info Ignoring environment variables: $(unsaid). Pass them as arguments of make.))
 endif
@@ -39,7 +41,8 @@ $(AWS_TARGETS): export KUBECONFIG := $(CURDIR)/$(aws_out)/kubeconfig
 aws_fail = { echo "$@: $(1)" >&2; exit 1; }
 aws_require = for each in $(1); do command -v $$each >/dev/null || $(call aws_fail,$$each is not installed); done
 aws_confirm = $(if $(call switch,YES),:,printf '\n%s\nType yes to continue: ' "$(1)"; \
-  [ -t 0 ] && read -r answer && [ "$$answer" = yes ] || $(call aws_fail,not confirmed; without a terminal pass YES=1))
+  [ -t 0 ] && read -r answer && [ "$$answer" = yes ] || $(call aws_fail,not confirmed; without a terminal pass YES=1); \
+  [ "$$(cat $(aws_out)/pid)" = $$PPID ] || $(call aws_fail,another target has run meanwhile; start again))
 aws_title = environment $(aws_name) in $(aws_region) (account $(aws_account))
 aws_connect = aws eks update-kubeconfig --name=$(aws_name) --alias=$(aws_name) && \
   kubectl get --raw=/readyz --request-timeout=30s >/dev/null
@@ -50,12 +53,13 @@ aws_terraform := terraform -chdir=$(aws_dir)
 aws_variables = -lock-timeout=60s $(foreach file,$(call said,VARS),$(call quote,-var-file=$(abspath $(file)))) \
   -var-file=../$(aws_out)/arguments.json
 
-# aws_inspect evaluates terraform/targets, whose outputs aws_fact then prints.
-aws_inspect = terraform -chdir=terraform/targets apply -auto-approve -state=../../$(aws_out)/facts.tfstate \
+# aws_inspect evaluates terraform/targets, whose outputs aws_fact then prints. Each target has
+# its own copy, because another terminal may run aws-plan with other VARS.
+aws_inspect = terraform -chdir=terraform/targets apply -auto-approve -state=../../$(aws_out)/$@.tfstate \
   -var=target=$@ -var=name=$(aws_name) -var=region=$(aws_region) -var=directory=$(aws_dir) -var=account=$(aws_account) \
   -var=vars=$(call quote,$(call said,VARS)) -var=values=$(call quote,$(call said,VALUES)) \
   -var=spread=$(call quote,$(call said,SPREAD)) -var=tag=$(call quote,$(call said,TAG)) $(1) >/dev/null
-aws_fact = terraform -chdir=terraform/targets output -state=../../$(aws_out)/facts.tfstate -raw $(1)
+aws_fact = terraform -chdir=terraform/targets output -state=../../$(aws_out)/$@.tfstate -raw $(1)
 aws_save = (umask 077 && $(call aws_fact,$(1)) >$(aws_out)/defaults && mv $(aws_out)/defaults $(aws_dir)/make_override.tf.json)
 
 define aws_link
@@ -77,9 +81,9 @@ $(if $(filter-out 0,$(DRY_RUN)),@! echo "Dry run: nothing is run")
 @case $(call quote,$(aws_name)$(aws_region)) in *[!a-z0-9-]*) \
   $(call aws_fail,NAME and REGION allow only lowercase letters and digits and hyphens) ;; esac
 @$(call aws_require,terraform aws)
-@mkdir -p $(aws_out) && chmod 700 $(aws_out)
+@mkdir -p $(aws_out) && chmod 700 $(aws_out) && echo $$PPID >$(aws_out)/pid
 @aws sts get-caller-identity --query=Account --output=text >$(aws_out)/account
-@echo "Using $(aws_title)" || true
+@echo "Using $(aws_title)"
 $(if $(filter-out terraform,$(aws_dir)),$(aws_link))
 @if [ -f $(aws_dir)/backend_override.tf ]; then :; \
 elif error=$$(aws s3api get-bucket-location --bucket=$(aws_bucket) --expected-bucket-owner=$(aws_account) 2>&1); then \
@@ -196,9 +200,9 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 	@[ "$$($(call aws_fact,has_cluster))" = false ] || { $(call aws_require,kubectl); $(aws_connect) && \
 	  $(aws_delete) ingresses --all --all-namespaces && \
 	  $(aws_delete) services --field-selector=spec.type=LoadBalancer --all-namespaces && \
-	  $(aws_delete) namespace emporium-e2e && { [ $(aws_keeps_data) != false ] || { $(aws_delete) namespace emporium && \
+	  $(aws_delete) namespace emporium-e2e && { [ "$(aws_keeps_data)" != false ] || { $(aws_delete) namespace emporium && \
 	  $(aws_delete) persistentvolumeclaims --all --all-namespaces && $(aws_delete) persistentvolumes --all; }; }; } || \
-	  echo "Continuing; volumes and load balancers may be left behind." || true
+	  echo "Continuing; volumes and load balancers may be left behind."
 	@for name in $$($(call aws_fact,protected_repositories)); do aws ecr delete-repository --force --repository-name=$$name >/dev/null || true; done
 	@$(aws_destroy) -var=install_store=false && rm $(aws_dir)/make_override.tf.json
 	$(if $(filter-out 0,$(KEEP_STATE)),,@$(aws_delete_state_bucket))
@@ -206,11 +210,15 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 	aws resourcegroupstaggingapi get-resources --tag-filters=Key=emporium:environment,Values=$(aws_name) \
 	  --query='ResourceTagMappingList[].[ResourceARN]' --output=text || true
 
-# A closed terminal does not stop the run, and Ctrl-C skips to the destroy.
+# The second aws_open rejects an environment that was created while the question was open. Ctrl-C
+# skips to the destroy, and tee shields the run from a closed terminal or pipe.
 aws-all: $(READY) ## Create an environment, run the scenarios, and always destroy it with its data (SPREAD=nodes ARGS=)
 	$(aws_open)
 	@$(call aws_require,kubectl helm docker); docker buildx version >/dev/null && docker version >/dev/null
 	$(aws_plan)
 	@$(call aws_confirm,AWS bills for $(aws_title) for about an hour. It is destroyed afterwards.)
-	@trap '' HUP; trap : INT TERM; $(aws_make) -j1 aws-up aws-push aws-e2e; status=$$?; \
-	$(aws_make) aws-down aws_keeps_data=false && exit $$status
+	$(call aws_open,again)
+	@trap '' HUP; trap : INT TERM; rm -f $(aws_out)/passed; { trap : INT TERM; \
+	  $(aws_make) aws-up aws-push aws-e2e; status=$$?; \
+	  $(aws_make) aws-down aws_keeps_data=false && [ $$status = 0 ] && touch $(aws_out)/passed; \
+	} 2>&1 | (trap '' INT TERM PIPE; tee $(aws_out)/all.log); [ -f $(aws_out)/passed ]

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pty
 import shutil
 import signal
 import subprocess
@@ -73,6 +74,13 @@ def fake(tmp_path: Path) -> Checkout:
     checkout.write("Makefile", MAKEFILE)
     checkout.write("my.tfvars", RANGE)
     return checkout
+
+
+def start(checkout, *words, **streams):
+    """Start make in a process group of its own."""
+    return subprocess.Popen(
+        [MAKE, *words], cwd=checkout.root, env=checkout.environment, process_group=0, **streams
+    )
 
 
 def attributes(checkout, name, directory="terraform"):
@@ -221,6 +229,40 @@ def test_a_private_shop_is_published_only_on_request(fake):
 
 
 @pytest.mark.full
+def test_the_options_of_make_bypass_no_check(fake):
+    """-j keeps the order of the targets, -i is rejected, and YES=no does not confirm."""
+    fake.make("-j", "aws-up", "aws-install", "VARS=my.tfvars", "YES=1")
+    for words in (["-i", "aws-all", "YES=1"], ["-ki", "aws-down"], ["aws-down", "YES=no"]):
+        fake.make(*words, code=2)
+        assert attributes(fake, "helm_release")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("target", ["aws-up", "aws-all"])
+def test_a_confirmation_does_not_cover_what_happened_meanwhile(fake, target):
+    """While the question is open, another terminal makes another plan, or installs a store."""
+    fake.write("other.tfvars", RANGE + "nat_gateways = 3")
+    keyboard, terminal = pty.openpty()
+    with (
+        open(keyboard, "wb", buffering=0) as keys,
+        open(terminal, "rb") as stdin,
+        start(fake, target, "VARS=my.tfvars", stdin=stdin, stdout=subprocess.PIPE) as process,
+    ):
+        try:
+            assert any(b"AWS bills" in line for line in process.stdout)
+            if target == "aws-up":
+                fake.make("aws-plan", "VARS=other.tfvars")
+            else:
+                fake.terraform("apply", "-auto-approve")
+        finally:
+            keys.write(b"yes\n")
+        process.communicate(timeout=RUN_S)
+    assert process.returncode == 2
+    assert not calls(fake, "apply -lock-timeout")
+    assert not calls(fake, " destroy ")
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("own_vars", [False, True])
 def test_aws_down_deletes_data_only_if_its_own_vars_say_so(fake, own_vars):
     """Neither the VARS of an earlier target nor terraform.tfvars count."""
@@ -232,6 +274,16 @@ def test_aws_down_deletes_data_only_if_its_own_vars_say_so(fake, own_vars):
     assert attributes(fake, "inputs", ".aws-other") is None
     assert destroy_kept_data(fake) is not own_vars
     assert bool(calls(fake, "persistentvolumeclaims")) is own_vars
+
+
+@pytest.mark.full
+def test_aws_down_ignores_the_vars_of_a_concurrent_target(fake, tmp_path):
+    """Another terminal runs aws-plan while the cluster is being emptied."""
+    fake.make("aws-up", "VARS=my.tfvars", "YES=1")
+    fake.write("other.tfvars", RANGE + "keep_data = false")
+    script(tmp_path / "bin/kubectl", f'[ "$1" != get ] || {MAKE} aws-plan VARS=other.tfvars')
+    fake.make("aws-down", "YES=1")
+    assert destroy_kept_data(fake)
 
 
 @pytest.mark.full
@@ -268,18 +320,17 @@ def test_aws_all_destroys_its_environment_and_data(fake, monkeypatch, tmp_path, 
 @pytest.mark.full
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupted_aws_all_destroys_its_environment(fake, tmp_path, number):
-    """The signal arrives while Terraform creates the cluster."""
+    """The signal arrives while Terraform creates the cluster. It also ends the reader of the
+    output, as in `make aws-all | tee log`."""
     os.mkfifo(tmp_path / "pause")
     os.mkfifo(tmp_path / "never")
-    with subprocess.Popen(
-        [MAKE, "aws-all", "VARS=my.tfvars", "YES=1"],
-        cwd=fake.root,
-        env=fake.environment,
-        process_group=0,
-    ) as process:
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    with start(fake, "aws-all", "VARS=my.tfvars", "YES=1", **streams) as process:
         with (tmp_path / "pause").open():
+            process.stdout.close()
             os.killpg(process.pid, number)
         assert process.wait(RUN_S) != 0
     assert not (tmp_path / "e2e").exists()
+    assert attributes(fake, "inputs") is None
     assert attributes(fake, "aws_eks_cluster") is None
     assert not destroy_kept_data(fake)
