@@ -10,6 +10,7 @@
 # they are said to make itself: a NAME or a TAG that a shell happens to have is none of ours.
 said = $(if $(findstring command line,$(origin $(1))),$($(1)))
 switch = $(filter-out 0 no false,$(call said,$(1)))
+brake = $(filter-out 0,$($(1)))
 quote = '$(subst ','\'',$(1))'
 unsaid = $(strip $(foreach name,NAME REGION VARS UNLOCK YES VALUES TAG SPREAD S3_STATE,\
   $(if $(findstring environment,$(origin $(name))),$(name))))
@@ -18,7 +19,7 @@ AWS_TARGETS := aws-plan aws-up aws-push aws-install aws-e2e aws-down aws-all
 ifneq ($(filter $(AWS_TARGETS),$(MAKECMDGOALS)),)
 .NOTPARALLEL:
 $(if $(findstring i,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),$(error -i would skip the checks that protect your data))
-MAKEFLAGS += $(if $(filter-out 0,$(DRY_RUN)),-n)
+MAKEFLAGS += $(if $(call brake,DRY_RUN),-n)
 $(if $(unsaid),$(info Ignoring environment variables: $(unsaid). Pass them as arguments of make.))
 endif
 
@@ -30,6 +31,7 @@ aws_out := output/aws/$(aws_name)
 aws_account = $$(cat $(aws_out)/account)
 aws_bucket = $(aws_name)-state-$(aws_account)-$(aws_region)
 aws_roles := frontend cache catalog order client
+aws_reports := output/e2e/report.md output/e2e/evidence
 
 $(AWS_TARGETS): export AWS_REGION := $(aws_region)
 $(AWS_TARGETS): export AWS_DEFAULT_REGION := $(aws_region)
@@ -60,6 +62,7 @@ aws_inspect = terraform -chdir=terraform/targets apply -auto-approve -state=../.
   -var=vars=$(call quote,$(call said,VARS)) -var=values=$(call quote,$(call said,VALUES)) \
   -var=spread=$(call quote,$(call said,SPREAD)) -var=tag=$(call quote,$(call said,TAG)) $(1) >/dev/null
 aws_fact = terraform -chdir=terraform/targets output -state=../../$(aws_out)/$@.tfstate -raw $(1)
+aws_is = [ "$$($(call aws_fact,$(1)))" = true ]
 aws_save = (umask 077 && $(call aws_fact,$(1)) >$(aws_out)/defaults && mv $(aws_out)/defaults $(aws_dir)/make_override.tf.json)
 
 define aws_link
@@ -77,10 +80,9 @@ aws_reject_local_state = ! grep -qs '"managed"' $(aws_dir)/terraform.tfstate || 
 # The state is in the bucket of terraform/bootstrap if that exists, and otherwise local. The first
 # line stops a dry run that lacks -n, because the target is another target's prerequisite.
 define aws_open
-$(if $(filter-out 0,$(DRY_RUN)),@! echo "Dry run: nothing is run")
+$(if $(call brake,DRY_RUN),@! echo "Dry run: nothing is run")
 @case $(call quote,$(aws_name)$(aws_region)) in *[!a-z0-9-]*) \
   $(call aws_fail,NAME and REGION allow only lowercase letters and digits and hyphens) ;; esac
-@$(call aws_require,terraform aws)
 @mkdir -p $(aws_out) && chmod 700 $(aws_out) && echo $$PPID >$(aws_out)/pid
 @aws sts get-caller-identity --query=Account --output=text >$(aws_out)/account
 @echo "Using $(aws_title)"
@@ -130,12 +132,19 @@ aws_delete_state_bucket = if grep -qs "\"$(aws_bucket)\"" $(aws_dir)/backend_ove
 aws_images = set -- $$(echo 'join(" ", [module.registry.host, var.architecture, local.image_tag])' | \
   $(aws_terraform) console -var=install_store=true -var=image_registry= -var=image_tag=$(call quote,$(call said,TAG)) | \
   sed -n 's/^"\(.*\)"$$/\1/p'); registry=$$1 architecture=$$2 tag=$$3; [ -n "$$tag" ] || $(call aws_fail,found no registry)
-aws_require_cluster = [ "$$($(call aws_fact,has_cluster))" = true ] || $(call aws_fail,$(aws_title) has no cluster; run make aws-up)
+aws_require_cluster = $(call aws_is,has_cluster) || $(call aws_fail,$(aws_title) has no cluster; run make aws-up)
 aws_require_images = for role in $(aws_roles); do \
   aws ecr describe-images --repository-name=$(aws_name)/$$role --image-ids=imageTag=$(1) >/dev/null || \
   $(call aws_fail,no image of $$role has this tag; run make aws-push); done
-aws_delete := kubectl delete --ignore-not-found --timeout=10m
+
 aws_keeps_data = $$($(call aws_fact,keeps_data))
+aws_delete := kubectl delete --ignore-not-found --timeout=10m
+# Load balancers and volumes that Terraform does not manage must go while their controllers run.
+aws_empty_cluster = $(aws_connect) && $(aws_delete) ingresses --all --all-namespaces && \
+  $(aws_delete) services --field-selector=spec.type=LoadBalancer --all-namespaces && \
+  $(aws_delete) namespace emporium-e2e && \
+  if [ "$(aws_keeps_data)" = false ]; then $(aws_delete) namespace emporium && \
+    $(aws_delete) persistentvolumeclaims --all --all-namespaces && $(aws_delete) persistentvolumes --all; fi
 aws_destroy = $(aws_wait); $(aws_terraform) destroy -auto-approve $(aws_variables) -var=check_account=false \
   -var=keep_data=$(aws_keeps_data)
 # Unlike $(MAKE) itself, this does not run in a dry run.
@@ -167,7 +176,7 @@ aws-push: ## Build the images and push them to the registry (TAG=)
 aws-install: ## Install the store on EKS and run its smoke test (VALUES=file SPREAD=nodes TAG=)
 	$(aws_open)
 	@$(aws_require_cluster); $(call aws_require,kubectl helm)
-	$(if $(call said,TAG),@[ "$$($(call aws_fact,uses_own_registry))" = false ] || $(call aws_require_images,$(call quote,$(TAG))))
+	$(if $(call said,TAG),@! $(call aws_is,uses_own_registry) || $(call aws_require_images,$(call quote,$(TAG))))
 	$(aws_plan)
 	@if [ "$$($(call aws_fact,changes_infrastructure))" = false ]; then $(aws_connect); \
 	else $(call aws_confirm,This also changes the infrastructure of $(aws_title).); fi
@@ -177,35 +186,31 @@ aws-install: ## Install the store on EKS and run its smoke test (VALUES=file SPR
 
 aws-e2e: $(READY) ## Run the scenarios on EKS; save the report in output/ (ARGS="1-11 13")
 	$(aws_open)
-	@$(aws_require_cluster); $(call aws_require,kubectl helm)
-	@$(aws_connect) && kubectl apply -f terraform/kubernetes/storageclass.yaml && $(aws_delete) namespace emporium-e2e
-	@$(call aws_fact,e2e_values) >$(aws_out)/e2e-values.json && rm -rf $(aws_out)/e2e output/e2e/evidence && mkdir $(aws_out)/e2e
+	@$(aws_require_cluster)
+	@$(aws_connect) && kubectl apply -f terraform/kubernetes/storageclass.yaml
+	@$(call aws_fact,e2e_values) >$(aws_out)/e2e-values.json
+	@rm -rf $(aws_out)/e2e $(aws_reports) && mkdir $(aws_out)/e2e
 	@$(aws_images); $(call aws_require_images,"$$tag"); \
-	$(aws_wait); trap 'cp -R output/e2e/report.md output/e2e/evidence $(aws_out)/e2e 2>/dev/null' EXIT; \
-	E2E_CONTEXT=$(aws_name) E2E_NAMESPACE=emporium-e2e E2E_REGISTRY=$$registry E2E_TAG=$$tag E2E_REPEATS=3 E2E_KEEP=1 \
+	$(aws_wait); trap 'cp -R $(aws_reports) $(aws_out)/e2e 2>/dev/null' EXIT; \
+	E2E_CONTEXT=$(aws_name) E2E_NAMESPACE=emporium-e2e E2E_REGISTRY=$$registry E2E_TAG=$$tag E2E_REPEATS=3 \
 	  E2E_NAMES=$(call quote,$(or $(call said,ARGS),1-11 13 16 21 22 24 31 37)) \
 	  E2E_VALUES=$$(printf %s: terraform/eks-values.yaml $(aws_out)/e2e-values.json $(foreach file,$(call said,VALUES),$(call quote,$(file)))) \
 	  $(RUN) -m pytest -sq k8s-tests/tests/test_scenarios.py
-	@$(aws_delete) namespace emporium-e2e && echo "Report: $(aws_out)/e2e/report.md"
+	@echo "Report: $(aws_out)/e2e/report.md"
 
-# Load balancers and volumes that Terraform does not manage must go while their controllers run.
 aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_STATE=1)
 	$(aws_open)
-	@[ "$$($(call aws_fact,has_cluster))" = true ] || \
+	@$(call aws_is,has_cluster) || \
 	  [ "$$(aws eks list-clusters --query="contains(clusters, '$(aws_name)')" --output=json)" = false ] || \
 	  $(call aws_fail,the cluster $(aws_name) exists outside this state; run this target in the checkout that has its state)
-	@$(call aws_confirm,This destroys $(aws_title)$(if $(filter-out 0,$(KEEP_STATE)),, and any state bucket). Its volumes and \
+	@$(call aws_confirm,This destroys $(aws_title)$(if $(call brake,KEEP_STATE),, and any state bucket). Its volumes and \
 	  archives are $$([ $(aws_keeps_data) = true ] && echo kept and billed || echo DELETED with all orders).)
-	@[ "$$($(call aws_fact,has_store))" = false ] || { $(aws_destroy) -target=module.store; }
-	@[ "$$($(call aws_fact,has_cluster))" = false ] || { $(call aws_require,kubectl); $(aws_connect) && \
-	  $(aws_delete) ingresses --all --all-namespaces && \
-	  $(aws_delete) services --field-selector=spec.type=LoadBalancer --all-namespaces && \
-	  $(aws_delete) namespace emporium-e2e && { [ "$(aws_keeps_data)" != false ] || { $(aws_delete) namespace emporium && \
-	  $(aws_delete) persistentvolumeclaims --all --all-namespaces && $(aws_delete) persistentvolumes --all; }; }; } || \
-	  echo "Continuing; volumes and load balancers may be left behind."
+	@if $(call aws_is,has_store); then $(aws_destroy) -target=module.store; fi
+	@if $(call aws_is,has_cluster); then $(call aws_require,kubectl); \
+	  $(aws_empty_cluster) || echo "Continuing; volumes and load balancers may be left behind."; fi
 	@for name in $$($(call aws_fact,protected_repositories)); do aws ecr delete-repository --force --repository-name=$$name >/dev/null || true; done
 	@$(aws_destroy) -var=install_store=false && rm $(aws_dir)/make_override.tf.json
-	$(if $(filter-out 0,$(KEEP_STATE)),,@$(aws_delete_state_bucket))
+	$(if $(call brake,KEEP_STATE),,@$(aws_delete_state_bucket))
 	@echo "Resources that still have the environment's tag, including recently deleted ones:"; \
 	aws resourcegroupstaggingapi get-resources --tag-filters=Key=emporium:environment,Values=$(aws_name) \
 	  --query='ResourceTagMappingList[].[ResourceARN]' --output=text || true
@@ -214,7 +219,7 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 # skips to the destroy, and tee shields the run from a closed terminal or pipe.
 aws-all: $(READY) ## Create an environment, run the scenarios, and always destroy it with its data (SPREAD=nodes ARGS=)
 	$(aws_open)
-	@$(call aws_require,kubectl helm docker); docker buildx version >/dev/null && docker version >/dev/null
+	@$(call aws_require,kubectl helm); docker buildx version >/dev/null && docker version >/dev/null
 	$(aws_plan)
 	@$(call aws_confirm,AWS bills for $(aws_title) for about an hour. It is destroyed afterwards.)
 	$(call aws_open,again)

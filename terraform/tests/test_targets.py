@@ -244,8 +244,8 @@ def test_a_confirmation_does_not_cover_what_happened_meanwhile(fake, target):
     fake.write("other.tfvars", RANGE + "nat_gateways = 3")
     keyboard, terminal = pty.openpty()
     with (
-        open(keyboard, "wb", buffering=0) as keys,
-        open(terminal, "rb") as stdin,
+        os.fdopen(keyboard, "wb", buffering=0) as keys,
+        os.fdopen(terminal, "rb") as stdin,
         start(fake, target, "VARS=my.tfvars", stdin=stdin, stdout=subprocess.PIPE) as process,
     ):
         try:
@@ -312,6 +312,7 @@ def test_aws_all_destroys_its_environment_and_data(fake, monkeypatch, tmp_path, 
     settings = session.read(dict(line.split("=", 1) for line in lines))
     assert len(session.scenarios_of(settings, "context")) == 4
     assert (settings.registry, settings.tag) == ("registry.invalid", "built")
+    assert not settings.keep  # the volumes of a kept store are billed
     values = [f"--values={file}" for file in settings.values]
     chart = ROOT / "charts/emporium"
     fake.run(cached.tool("helm"), "template", chart, "--api-versions=cert-manager.io/v1", *values)
