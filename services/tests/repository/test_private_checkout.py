@@ -27,7 +27,7 @@ def test_switching_user_is_marked():
     assert [path for path in files if "mark.other_user" not in path.read_text()] == []
 
 
-@pytest.mark.full
+@pytest.mark.release
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can switch to another user")
 def test_tests_that_switch_user_pass_in_a_private_checkout(tmp_path):
     """The virtual environment is in the private directory too."""
@@ -38,7 +38,7 @@ def test_tests_that_switch_user_pass_in_a_private_checkout(tmp_path):
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
     (tmp_path / ".venv").symlink_to(sys.prefix)
     files = [path.relative_to(ROOT) for path in files_that_switch_user()]
-    selection = "other_user and not (ci or full or release)"
+    selection = "other_user"
     done = subprocess.run(
         [tmp_path / ".venv/bin/python", "-m", "pytest", "-q", "-m", selection, *files],
         cwd=tmp_path,

@@ -13,6 +13,7 @@ import sys
 import tempfile
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -173,7 +174,8 @@ def unprivileged(root):
         yield
         return
     subprocess.run(["chown", "-R", str(NOBODY), root], check=True)
-    with acting_as(NOBODY):
+    # That user may be unable to see the edition's files in the checkout.
+    with mock.patch("emporium.editions._is_edition", return_value=True), acting_as(NOBODY):
         yield
 
 
