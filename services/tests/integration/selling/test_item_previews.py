@@ -131,7 +131,7 @@ def sells_exactly(desk, name, units):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("seed", sampled(range(12), 1))
+@pytest.mark.parametrize("seed", sampled(range(12), full=4))
 def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
     """Three equal stores get the same orders, and the same changes in three ways."""
     chance, seen = random.Random(seed), Counter()

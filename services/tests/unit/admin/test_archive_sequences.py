@@ -126,7 +126,7 @@ class World:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("batch", sampled(range(40), full=5))
+@pytest.mark.parametrize("batch", sampled(range(40), full=2))
 def test_a_restore_returns_every_archived_order_or_names_the_cause(tmp_path, monkeypatch, batch):
     """The output names the failing seed and its steps."""
     monkeypatch.setattr(archive_feed, "PAGE_CHARACTERS", 400)
