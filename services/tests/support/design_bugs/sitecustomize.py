@@ -73,16 +73,16 @@ def ignored_invalidation():
 
 
 def stale_cache():
-    """The cache acknowledges invalidations, but keeps its entries."""
-    invalidate = LeaseHolder._invalidate
+    """The cache serves an entry for ever. A lease that lapses on a busy machine does not hide it."""
+    kept = {}
+    get, put = LeaseHolder.get, LeaseHolder.put
 
-    def acknowledge(self, *given):
-        kept = dict(self._copies)
-        messages = invalidate(self, *given)
-        self._copies.update(kept)
-        return messages
+    def keep(self, key, value, *rest):
+        kept.setdefault(key, value)
+        return put(self, key, value, *rest)
 
-    LeaseHolder._invalidate = acknowledge
+    LeaseHolder.put = keep
+    LeaseHolder.get = lambda self, key, now: get(self, key, now) or kept.get(key)
 
 
 def forgetful_cache():
