@@ -9,16 +9,22 @@
 # DRY_RUN and KEEP_STATE, which only hold back, count from the environment too; the others only when
 # they are said to make itself: a NAME or a TAG that a shell happens to have is none of ours.
 said = $(if $(findstring command line,$(origin $(1))),$($(1)))
-switch = $(filter-out 0 no false,$(call said,$(1)))
+switch = $(filter 1 yes true,$(call said,$(1)))
 brake = $(filter-out 0,$($(1)))
 quote = '$(subst ','\'',$(1))'
-unsaid = $(strip $(foreach name,NAME REGION VARS UNLOCK YES VALUES TAG SPREAD S3_STATE,\
-  $(if $(findstring environment,$(origin $(name))),$(name))))
+aws_options := NAME REGION VARS UNLOCK YES VALUES TAG SPREAD S3_STATE
+from = $(strip $(foreach name,$(2),$(if $(findstring $(1),$(origin $(name))),$(name))))
+unsaid = $(call from,environment,$(aws_options))
+unknown = $(filter-out $(aws_options) DRY_RUN KEEP_STATE ARGS PYTHON VENV aws_% AWS_% TF_% E2E_%,\
+  $(call from,command line,$(.VARIABLES)))
+unclear = $(filter-out 0 no false 1 yes true,$(call said,YES) $(call said,S3_STATE))
 
 AWS_TARGETS := aws-plan aws-up aws-push aws-install aws-e2e aws-down aws-all
 ifneq ($(filter $(AWS_TARGETS),$(MAKECMDGOALS)),)
 .NOTPARALLEL:
 $(if $(findstring i,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),$(error -i would skip the checks that protect your data))
+$(if $(unknown),$(error Unknown option $(unknown); terraform/aws.mk lists the options))
+$(if $(unclear),$(error YES and S3_STATE must be 1 or 0, not $(unclear)))
 MAKEFLAGS += $(if $(call brake,DRY_RUN),-n)
 $(if $(unsaid),$(info Ignoring environment variables: $(unsaid). Pass them as arguments of make.))
 endif
@@ -42,9 +48,9 @@ $(AWS_TARGETS): export KUBECONFIG := $(CURDIR)/$(aws_out)/kubeconfig
 
 aws_fail = { echo "$@: $(1)" >&2; exit 1; }
 aws_require = for each in $(1); do command -v $$each >/dev/null || $(call aws_fail,$$each is not installed); done
-aws_confirm = $(if $(call switch,YES),:,printf '\n%s\nType yes to continue: ' "$(1)"; \
-  [ -t 0 ] && read -r answer && [ "$$answer" = yes ] || $(call aws_fail,not confirmed; without a terminal pass YES=1); \
-  [ "$$(cat $(aws_out)/pid)" = $$PPID ] || $(call aws_fail,another target has run meanwhile; start again))
+aws_confirm = printf '\n%s\n' "$(1)"; $(if $(call switch,YES),,printf 'Type yes to continue: '; \
+  [ -t 0 ] && read -r answer && [ "$$answer" = yes ] || $(call aws_fail,not confirmed; without a terminal pass YES=1);) \
+  [ "$$(cat $(aws_out)/pid)" = $$PPID ] || $(call aws_fail,another target has run meanwhile; start again)
 aws_title = environment $(aws_name) in $(aws_region) (account $(aws_account))
 aws_connect = aws eks update-kubeconfig --name=$(aws_name) --alias=$(aws_name) && \
   kubectl get --raw=/readyz --request-timeout=30s >/dev/null
@@ -164,7 +170,7 @@ aws-up: ## Create the VPC, EKS cluster and registry; billed until aws-down (S3_S
 	$(aws_plan)
 	@$(call aws_confirm,AWS bills for $(aws_title) until you run make aws-down.)
 	$(if $(call switch,S3_STATE),$(aws_create_state_bucket))
-	@$(aws_apply)
+	@$(aws_apply) || $(call aws_fail,what was created is billed; repeat this target or run make aws-down NAME=$(aws_name))
 
 aws-push: ## Build the images and push them to the registry (TAG=)
 	$(aws_open)
@@ -203,17 +209,21 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 	@$(call aws_is,has_cluster) || \
 	  [ "$$(aws eks list-clusters --query="contains(clusters, '$(aws_name)')" --output=json)" = false ] || \
 	  $(call aws_fail,the cluster $(aws_name) exists outside this state; run this target in the checkout that has its state)
+	@[ -s $(aws_out)/state.json ] || [ -f $(aws_dir)/backend_override.tf ] || [ -f $(aws_out)/destroyed ] || \
+	  $(call aws_fail,$(aws_title) has no state in this checkout; nothing was destroyed)
 	@$(call aws_confirm,This destroys $(aws_title)$(if $(call brake,KEEP_STATE),, and any state bucket). Its volumes and \
 	  archives are $$([ $(aws_keeps_data) = true ] && echo kept and billed || echo DELETED with all orders).)
 	@if $(call aws_is,has_store); then $(aws_destroy) -target=module.store; fi
-	@if $(call aws_is,has_cluster); then $(call aws_require,kubectl); \
-	  $(aws_empty_cluster) || echo "Continuing; volumes and load balancers may be left behind."; fi
+	@rm -f $(aws_out)/not-emptied; if $(call aws_is,has_cluster); then $(call aws_require,kubectl); \
+	  $(aws_empty_cluster) || touch $(aws_out)/not-emptied; fi
 	@for name in $$($(call aws_fact,protected_repositories)); do aws ecr delete-repository --force --repository-name=$$name >/dev/null || true; done
-	@$(aws_destroy) -var=install_store=false && rm $(aws_dir)/make_override.tf.json
+	@$(aws_destroy) -var=install_store=false && rm $(aws_dir)/make_override.tf.json && touch $(aws_out)/destroyed
 	$(if $(call brake,KEEP_STATE),,@$(aws_delete_state_bucket))
 	@echo "Resources that still have the environment's tag, including recently deleted ones:"; \
 	aws resourcegroupstaggingapi get-resources --tag-filters=Key=emporium:environment,Values=$(aws_name) \
-	  --query='ResourceTagMappingList[].[ResourceARN]' --output=text || true
+	  --query='ResourceTagMappingList[].[ResourceARN]' --output=text || echo "The list is not available."
+	@[ ! -f $(aws_out)/not-emptied ] || \
+	  $(call aws_fail,the cluster was destroyed but could not be emptied; its volumes and load balancers may still be billed)
 
 # The second aws_open rejects an environment that was created while the question was open. Ctrl-C
 # skips to the destroy, and tee shields the run from a closed terminal or pipe.
@@ -225,5 +235,6 @@ aws-all: $(READY) ## Create an environment, run the scenarios, and always destro
 	$(call aws_open,again)
 	@trap '' HUP; trap : INT TERM; rm -f $(aws_out)/passed; { trap : INT TERM; \
 	  $(aws_make) aws-up aws-push aws-e2e; status=$$?; \
-	  $(aws_make) aws-down aws_keeps_data=false && [ $$status = 0 ] && touch $(aws_out)/passed; \
+	  if $(aws_make) aws-down aws_keeps_data=false; then [ $$status = 0 ] && touch $(aws_out)/passed; \
+	  else echo "$@: $(aws_title) may still be billed; run make aws-down NAME=$(aws_name) with keep_data = false in its VARS"; fi; \
 	} 2>&1 | (trap '' INT TERM PIPE; tee $(aws_out)/all.log); [ -f $(aws_out)/passed ]

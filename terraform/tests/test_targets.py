@@ -230,10 +230,13 @@ def test_a_private_shop_is_published_only_on_request(fake):
 
 @pytest.mark.full
 def test_the_options_of_make_bypass_no_check(fake):
-    """-j keeps the order of the targets, -i is rejected, and YES=no does not confirm."""
+    """-j keeps the order of the targets, -i is rejected, and so are mistyped options and names."""
     fake.make("-j", "aws-up", "aws-install", "VARS=my.tfvars", "YES=1")
-    for words in (["-i", "aws-all", "YES=1"], ["-ki", "aws-down"], ["aws-down", "YES=no"]):
-        fake.make(*words, code=2)
+    for words in (
+        *("-i aws-all YES=1", "-ki aws-down", "aws-down YES=no", "aws-down YES=N"),
+        *("aws-down YES=1 DRYRUN=1", "aws-down YES=1 NAM=other", "aws-down YES=1 NAME=emporum"),
+    ):
+        fake.make(*words.split(), code=2)
         assert attributes(fake, "helm_release")
 
 
@@ -284,6 +287,15 @@ def test_aws_down_ignores_the_vars_of_a_concurrent_target(fake, tmp_path):
     script(tmp_path / "bin/kubectl", f'[ "$1" != get ] || {MAKE} aws-plan VARS=other.tfvars')
     fake.make("aws-down", "YES=1")
     assert destroy_kept_data(fake)
+
+
+@pytest.mark.full
+def test_aws_down_destroys_but_fails_if_it_cannot_empty_the_cluster(fake, tmp_path):
+    """Load balancers and volumes may then still be billed."""
+    fake.make("aws-up", "VARS=my.tfvars", "YES=1")
+    script(tmp_path / "bin/kubectl", '[ "$1" != delete ]')
+    fake.make("aws-down", "YES=1", code=2)
+    assert attributes(fake, "inputs") is None
 
 
 @pytest.mark.full
