@@ -107,8 +107,12 @@ def recover(store):
     eventually(healthy, "the remedies end in a healthy store", timeout_s=240)
     committed_at = datetime.fromisoformat(eventually(store.buy, "an order")["committed_at"])
     assert abs(committed_at.timestamp() - time.time()) < HOUR / 2
-    # A restore leaves the orders between a rollback and its proof in their own history.
-    assert set(store.sold) <= kept_orders(store) | store.archived_orders("*-[2-9]")
+    lost = set(store.sold) - kept_orders(store)
+    if store.archived_orders():
+        # No archive takes the orders between a rollback and its proof. A restore asks before it
+        # discards them, and keeps their journals.
+        lost &= store.archived_orders() | store.absent_from("*/set-aside-*", lost)
+    assert not lost
     assert store.run("verify", "--all").returncode == 0
 
 
