@@ -23,7 +23,7 @@ from tests.support.processes.up_process import run_apart
 from tests.support.waiting import eventually
 
 SALES = 8 * FEWEST  # a quick machine fetches twice as many in less time than a look at it takes
-SERVES_S = 60.0
+SERVES_S, VERIFIES_S = 60.0, 200.0
 NAME = "catalog-1"
 OTHERS = ("catalog-0", "catalog-2")
 HELD_COPY = (sys.executable, str(Path(__file__).parents[2] / "support/processes/held_copy.py"))
@@ -51,6 +51,7 @@ def kill_in_the_copy(cluster: LocalCluster) -> None:
     """Start the replica, and kill it when it has copied a part of the rows."""
     cluster.launcher.command = HELD_COPY
     cluster.start(NAME)
+    cluster.launcher.command = SERVE
     (own,) = [each for each in cluster.members() if each.name == NAME]
     copies = f"{PART_ROWS:,} of {SALES:,}"
     eventually(
@@ -58,11 +59,10 @@ def kill_in_the_copy(cluster: LocalCluster) -> None:
         "it copies the rows",
         timeout_s=SERVES_S,
     )
-    verified = run_apart("verify", "--data", str(cluster.folder.root))
+    verified = run_apart("verify", "--data", str(cluster.folder.root), timeout_s=VERIFIES_S)
     assert any(NAME in line and copies in line for line in verified.splitlines())
     cluster.kill(NAME)
     assert (cluster.folder.replica(NAME) / f"{RESTORED_ROWS}.copied").exists()
-    cluster.launcher.command = SERVE
 
 
 def buy(cluster: LocalCluster) -> None:
