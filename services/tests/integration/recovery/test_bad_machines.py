@@ -77,6 +77,18 @@ def agreed_verdict(store):
     return status if all(agreements.values()) else None
 
 
+def restore(store, words):
+    """No archive takes the orders between a rollback and its proof. A restore discards them with
+    consent, and keeps their journals."""
+    done = store.run(*words, "--yes")
+    if choices := re.findall(r"(?m)^  (\w{16}-\d+):", done.stderr):
+        done = store.run(*words, "--yes", "--history", choices[0])
+    if done.returncode == 0:
+        discarded = store.sold - store.archived_orders()
+        assert not store.absent_from("*/set-aside-*", discarded)
+        store.sold -= discarded
+
+
 def follow_remedy(store, output):
     """Run the commands of the first remedy that has any, with the consent that they ask for."""
     remedies = (re.findall(r"`emporium ([^`]+)`", line) for line in output.splitlines())
@@ -87,8 +99,7 @@ def follow_remedy(store, output):
         elif "force-new" in words:
             store.run(*words, "--i-accept-losing-acknowledged-purchases")
         elif words[0] == "restore":
-            if choices := re.findall(r"(?m)^  (\w{16}-\d+):", store.run(*words, "--yes").stderr):
-                store.run(*words, "--yes", "--history", choices[0])
+            restore(store, words)
         else:
             store.run(*words)
 
@@ -107,12 +118,7 @@ def recover(store):
     eventually(healthy, "the remedies end in a healthy store", timeout_s=240)
     committed_at = datetime.fromisoformat(eventually(store.buy, "an order")["committed_at"])
     assert abs(committed_at.timestamp() - time.time()) < HOUR / 2
-    lost = set(store.sold) - kept_orders(store)
-    if store.archived_orders():
-        # No archive takes the orders between a rollback and its proof. A restore asks before it
-        # discards them, and keeps their journals.
-        lost &= store.archived_orders() | store.absent_from("*/set-aside-*", lost)
-    assert not lost
+    assert set(store.sold) <= kept_orders(store)
     assert store.run("verify", "--all").returncode == 0
 
 

@@ -19,7 +19,7 @@ class Buyer:
     def __init__(self, store):
         self.store, self.seconds = store, set()
         self._stopping, self._pool = threading.Event(), ThreadPoolExecutor(1)
-        self._proof = None, set()  # `store.era` then, and the orders that the store lacked
+        self._proof = None, set()  # `store.era` then, and the orders that were acknowledged
 
     def __enter__(self):
         self._result = self._pool.submit(self._run)
@@ -43,7 +43,7 @@ class Buyer:
     def _visit(self, store):
         if (era := store.era) != self._proof[0] and (leader := store.has_proof()):
             assert store.absent_from(leader, store.acknowledged), "a stop without a lost order"
-            self._proof = era, store.absent_from(leader, store.sold)
+            self._proof = era, set(store.sold)
         if store.buy() and self._proof[0] == store.era:
             assert self._proof[1] <= store.orders(), "an order was sold after the proof"
         store.call("GET", "/v1/items/gala")
