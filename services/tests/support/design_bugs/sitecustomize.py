@@ -73,7 +73,7 @@ def ignored_invalidation():
 
 
 def stale_cache():
-    """The cache serves an entry for ever. A lease that lapses on a busy machine does not hide it."""
+    """The cache serves an entry for ever, also after its lease lapses on a busy machine."""
     kept = {}
     get, put = LeaseHolder.get, LeaseHolder.put
 
