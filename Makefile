@@ -209,7 +209,7 @@ test: $(READY) ## Run the unit, simulation and integration tests (TESTS=PATH WOR
 	@$(PYTEST) $(PARALLEL) --durations=10 \
 	  -m "$(or $(MARKERS_$(SUITE)),$(error SUITE must be ci, full or release, not '$(SUITE)'))" \
 	  $(or $(strip $(TESTS)),$(if $(SUITE),$(ALL_LOCAL_TESTS))) $(ARGS) || { status=$$?; \
-	  [ $$status != 5 ] || echo "This suite has no such tests. Try make test-full or make test-release."; exit $$status; }
+	  [ $$status != 5 ] || echo "This suite has no such tests. A larger suite may have them: see CONTRIBUTING.md."; exit $$status; }
 
 .PHONY: test-full
 test-full: ## Test the store, the pages and the chart, also on Kubernetes (TESTS=PATH)

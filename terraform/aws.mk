@@ -9,7 +9,8 @@
 # DRY_RUN and KEEP_STATE, which only hold back, count from the environment too; the others only when
 # they are said to make itself: a NAME or a TAG that a shell happens to have is none of ours.
 said = $(if $(findstring command line,$(origin $(1))),$($(1)))
-switch = $(filter 1 yes true,$(call said,$(1)))
+truths := 1 yes true
+switch = $(filter $(truths),$(call said,$(1)))
 brake = $(filter-out 0,$($(1)))
 quote = '$(subst ','\'',$(1))'
 aws_options := NAME REGION VARS UNLOCK YES VALUES TAG SPREAD S3_STATE
@@ -17,7 +18,7 @@ from = $(strip $(foreach name,$(2),$(if $(findstring $(1),$(origin $(name))),$(n
 unsaid = $(call from,environment,$(aws_options))
 unknown = $(filter-out $(aws_options) DRY_RUN KEEP_STATE ARGS PYTHON VENV aws_% AWS_% TF_% E2E_%,\
   $(call from,command line,$(.VARIABLES)))
-unclear = $(filter-out 0 no false 1 yes true,$(call said,YES) $(call said,S3_STATE))
+unclear = $(filter-out 0 no false $(truths),$(call said,YES) $(call said,S3_STATE))
 
 AWS_TARGETS := aws-plan aws-up aws-push aws-install aws-e2e aws-down aws-all
 ifneq ($(filter $(AWS_TARGETS),$(MAKECMDGOALS)),)
@@ -214,8 +215,8 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 	@$(call aws_confirm,This destroys $(aws_title)$(if $(call brake,KEEP_STATE),, and any state bucket). Its volumes and \
 	  archives are $$([ $(aws_keeps_data) = true ] && echo kept and billed || echo DELETED with all orders).)
 	@if $(call aws_is,has_store); then $(aws_destroy) -target=module.store; fi
-	@rm -f $(aws_out)/not-emptied; if $(call aws_is,has_cluster); then $(call aws_require,kubectl); \
-	  $(aws_empty_cluster) || touch $(aws_out)/not-emptied; fi
+	@if $(call aws_is,has_cluster); then $(call aws_require,kubectl); \
+	  $(aws_empty_cluster) && rm -f $(aws_out)/not-emptied || touch $(aws_out)/not-emptied; fi
 	@for name in $$($(call aws_fact,protected_repositories)); do aws ecr delete-repository --force --repository-name=$$name >/dev/null || true; done
 	@$(aws_destroy) -var=install_store=false && rm $(aws_dir)/make_override.tf.json && touch $(aws_out)/destroyed
 	$(if $(call brake,KEEP_STATE),,@$(aws_delete_state_bucket))
@@ -223,7 +224,8 @@ aws-down: ## Destroy the environment, keep its data, and list leftovers (KEEP_ST
 	aws resourcegroupstaggingapi get-resources --tag-filters=Key=emporium:environment,Values=$(aws_name) \
 	  --query='ResourceTagMappingList[].[ResourceARN]' --output=text || echo "The list is not available."
 	@[ ! -f $(aws_out)/not-emptied ] || \
-	  $(call aws_fail,the cluster was destroyed but could not be emptied; its volumes and load balancers may still be billed)
+	  $(call aws_fail,the cluster was destroyed but could not be emptied; delete its volumes and load balancers \
+	  that are still billed and then remove $(aws_out)/not-emptied)
 
 # The second aws_open rejects an environment that was created while the question was open. Ctrl-C
 # skips to the destroy, and tee shields the run from a closed terminal or pipe.

@@ -44,7 +44,7 @@ def test_the_targets_in_order(checkout, stand_in, tmp_path):
         "--tag-specifications",
         tags,
     )
-    assert volume["VolumeId"] in make("aws-down", "YES=1")
+    assert volume["VolumeId"] in make("aws-down", "YES=1", code=2)  # the cluster is not emptied
     assert checkout.terraform("state", "list") == ""
     assert len(stand_in.ask("s3api", "list-buckets")["Buckets"]) == 1
 
@@ -73,7 +73,8 @@ def test_a_named_environment_with_s3_state(checkout, stand_in):
     assert stand_in.ask("eks", "list-clusters")["clusters"] == ["second"]
 
     checkout.write("my.tfvars", "keep_data = false")
-    make("aws-down", "YES=1", "KEEP_STATE=1", "VARS=my.tfvars")
+    make("aws-down", "YES=1", "KEEP_STATE=1", "VARS=my.tfvars", code=2)  # it is not emptied
+    (checkout.root / "output/aws/second/not-emptied").unlink()
     (bucket,) = stand_in.ask("s3api", "list-buckets")["Buckets"]
     assert bucket["Name"].startswith("second-state-")
     make("aws-down", "YES=1")

@@ -296,6 +296,9 @@ def test_aws_down_destroys_but_fails_if_it_cannot_empty_the_cluster(fake, tmp_pa
     script(tmp_path / "bin/kubectl", '[ "$1" != delete ]')
     fake.make("aws-down", "YES=1", code=2)
     assert attributes(fake, "inputs") is None
+    marker = fake.make("aws-down", "YES=1", code=2).partition("then remove ")[2].split()[0]
+    (fake.root / marker).unlink()
+    fake.make("aws-down", "YES=1")
 
 
 @pytest.mark.full
