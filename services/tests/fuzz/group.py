@@ -6,11 +6,11 @@ from emporium.core.replication import effects as fx
 from emporium.core.replication.core import Core
 from emporium.core.replication.messages import Envelope
 from emporium.core.replication.settings import CoreSettings
-from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.service import OrderService
 from emporium.roles.order.state_machine import OrderState
+from tests.support.in_memory.memory_journal import MemoryJournal, open_memory
 
 TICK_MS = 20.0
 STAMP = 1_700_000_000_000

@@ -27,7 +27,6 @@ from emporium.core.replication.log.halting import UNTRUSTED_JOURNAL, Halt
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.state import ReplicaState
 from emporium.core.storage.data_folder import AMNESIAC
-from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from emporium.roles.catalog.idempotency.refusals import COST_BYTES
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
@@ -36,6 +35,7 @@ from emporium.roles.order.state_machine import OrderState
 from tests.simulation.clock import DriftingClock
 from tests.simulation.plan import rate_of_clock
 from tests.simulation.world import SimulationFailure
+from tests.support.in_memory.memory_journal import MemoryJournal, open_memory
 
 if TYPE_CHECKING:
     from tests.simulation.run import Store

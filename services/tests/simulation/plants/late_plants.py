@@ -17,11 +17,11 @@ from emporium.core.replication.log.replicator import Replicator
 from emporium.core.replication.messages import ReturnLease
 from emporium.core.replication.reads.reads import Reads
 from emporium.core.replication.snapshots.pieces import Batch
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog import state_machine
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.frontend.routing.tries import Tries
 from tests.simulation.plants.planting import Plant
+from tests.support.in_memory.memory_journal import MemoryJournal
 
 
 def _is_rejection(fact: object) -> bool:

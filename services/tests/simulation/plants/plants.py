@@ -21,7 +21,6 @@ from emporium.core.replication.log.leadership import Leadership
 from emporium.core.replication.membership.voters import Voters
 from emporium.core.replication.reads.rounds import Rounds
 from emporium.core.replication.snapshots.rows import Rows
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.ledger_follower import LedgerFollower
@@ -34,6 +33,7 @@ from tests.simulation.plants.order_plants import ORDER_PLANTS
 from tests.simulation.plants.planting import Plant, always
 from tests.simulation.plants.shop_plants import SHOP_PLANTS
 from tests.simulation.plants.voter_plants import VOTER_PLANTS
+from tests.support.in_memory.memory_journal import MemoryJournal
 
 YES, ZERO = True, 0
 

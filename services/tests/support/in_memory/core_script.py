@@ -45,8 +45,8 @@ from emporium.core.replication import messages as m
 from emporium.core.replication.core import Core
 from emporium.core.replication.log.halting import Halt
 from emporium.core.replication.settings import CoreSettings
-from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.memory_journal import MemoryJournal, open_memory
 
 SETTINGS = {"heartbeat_interval_ms": 100.0, "failure_timeout_ms": 400.0, "lease_ms": 0.0}
 HIDDEN = (m.Heartbeat, m.BootstrapOffer)

@@ -6,9 +6,9 @@ from typing import Any
 from emporium.core.ledger.sales import with_index
 from emporium.core.replication.effects import Persist
 from emporium.core.replication.snapshots.rows import Row
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
+from tests.support.in_memory.memory_journal import MemoryJournal
 
 
 def row_texts(state: CatalogState | OrderState) -> list[str]:

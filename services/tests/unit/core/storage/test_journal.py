@@ -16,8 +16,8 @@ from emporium.core.storage import journal_rows as rows
 from emporium.core.storage.data_folder import AMNESIAC, INTACT, DataFolder
 from emporium.core.storage.journal import HIGH_WATER_MARK, Journal, Storage
 from emporium.core.storage.journal_failures import POISONED
-from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.journal_history import History, check_rows, copy_files, open_folder
+from tests.support.in_memory.memory_journal import MemoryJournal
 from tests.support.sampling import sampled
 
 WAL = f"{JOURNAL}-wal"

@@ -8,8 +8,8 @@ import pytest
 from emporium.core.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.core.replication.effects import Persist, VotedFor
 from emporium.core.storage.data_folder import AMNESIAC, FRESH, INTACT
-from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.journal_history import History
+from tests.support.in_memory.memory_journal import MemoryJournal, open_memory
 
 
 def names() -> Callable[[], str]:

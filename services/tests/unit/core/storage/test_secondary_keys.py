@@ -11,10 +11,10 @@ from emporium.core.replication.snapshots import incoming_rows
 from emporium.core.replication.snapshots.incoming_rows import IncomingRows
 from emporium.core.replication.snapshots.rows import NoTable, Row, Rows, key_hash, secondary_hash
 from emporium.core.storage.journal import Journal
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.core.storage.restore import write_rows
 from emporium.core.storage.row_copy import RowCopy, RowSource
 from emporium.core.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
+from tests.support.in_memory.memory_journal import MemoryJournal
 
 TEXTS = [f"{number:04}" for number in range(1, 101)]
 

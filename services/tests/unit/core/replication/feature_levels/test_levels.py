@@ -21,12 +21,12 @@ from emporium.core.replication.feature_levels.level_change import LevelChange
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.storage.backup import Backup, decode_backup, encode_backup, read_journal
 from emporium.core.storage.journal import Journal
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.editions import find_edition
 from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
 from emporium.roles.order.state_machine import OrderState
+from tests.support.in_memory.memory_journal import MemoryJournal
 from tests.support.in_memory.parts import Parts
 from tests.support.loopback import SECRET, dialling, listening
 from tests.support.waiting import eventually

@@ -12,8 +12,8 @@ from emporium.core.replication.log.applier import ROWS_A_WRITE, Applier
 from emporium.core.replication.membership.voters import addition, removal
 from emporium.core.replication.snapshots.rows import Row
 from emporium.core.replication.state_machine import Outcome, Section
-from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.memory_journal import MemoryJournal
 from tests.support.in_memory.parts import Parts
 
 

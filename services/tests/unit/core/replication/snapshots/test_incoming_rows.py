@@ -9,8 +9,8 @@ from emporium.core.replication.effects import Persist
 from emporium.core.replication.snapshots.incoming_rows import IncomingRows
 from emporium.core.replication.snapshots.rows import Rows
 from emporium.core.storage.journal import Journal, Storage
-from emporium.core.storage.memory_journal import MemoryJournal
 from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.memory_journal import MemoryJournal
 
 TEXTS = [f"{number} word" for number in range(1, 13)]
 BATCH, PAGE = 5, 3

@@ -14,8 +14,8 @@ from emporium.core.replication.membership.bootstrap import digest_of
 from emporium.core.replication.snapshots.rows import Row
 from emporium.core.replication.snapshots.state_transfer import StateTransfer
 from emporium.core.replication.states import State
-from emporium.core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.memory_journal import MemoryJournal, open_memory
 from tests.support.in_memory.parts import Parts
 
 

@@ -15,9 +15,9 @@ from emporium.core.replication.membership.bootstrap import bootstrap_entry, dige
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.snapshots.rows import NoTable, Row
 from emporium.core.replication.snapshots.state_transfer import StateTransfer
-from emporium.core.storage.memory_journal import open_memory
 from tests.support.in_memory.core_script import Group, Process
 from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.memory_journal import open_memory
 from tests.support.in_memory.parts import Parts
 
 WORDS = json.dumps(["a", 'a "quoted" word', "ein Wörtchen", "\U0001f4da" * 40, "back\\slash"])

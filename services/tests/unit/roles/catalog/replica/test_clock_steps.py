@@ -17,11 +17,11 @@ from emporium.core.replication.log.stamps import StampedTime
 from emporium.core.replication.messages import Envelope
 from emporium.core.replication.settings import CoreSettings
 from emporium.core.replication.state import State
-from emporium.core.storage.memory_journal import MemoryJournal
 from emporium.roles.catalog.items.data_sets import data_set
 from emporium.roles.catalog.service import CatalogService
 from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import START
+from tests.support.in_memory.memory_journal import MemoryJournal
 from tests.support.in_memory.wired_shop import ITEMS, cart
 
 TICK_MS, MINUTE_MS, HOUR_MS = 125, 60_000, 3_600_000
