@@ -2,7 +2,9 @@
 
 from emporium.core.contracts.messages.shop_requests import FeedPage
 from emporium.core.http.overload.request_queue import RequestPermits
+from emporium.core.http.overload.shared_reads import SharedReads
 from emporium.core.http.web.long_polls import LongPoll
+from emporium.core.ops.coroutines import on_loop
 from emporium.roles.frontend.events import pages
 from emporium.roles.frontend.events.cursors import Cursor
 from emporium.roles.frontend.events.source import FeedSource
@@ -20,6 +22,7 @@ class EventFeed:
         a page."""
         self._source = source
         self._permit = RequestPermits(CONCURRENT_READS, queue_timeout_ms, max_polls).line()
+        self._shared: SharedReads[tuple[FeedPage, bytes]] = SharedReads()
         self.watcher = FeedWatcher(source, max_polls)
 
     async def respond(self, cursor: Cursor, wait_ms: float) -> bytes:
@@ -28,15 +31,15 @@ class EventFeed:
         if wait_ms:
             poll = LongPoll(wait_ms)
             if not self.watcher.watches(cursor):
-                page = await self._read(cursor)
-                poll.body, cursor = pages.encode(page), pages.cursor_after(page)
+                page, poll.body = await self._read(cursor)
+                cursor = pages.cursor_after(page)
                 if pages.has_events(page):
                     return poll.body
             self.watcher.add(poll, cursor)
             await poll.wait()
             if (body := poll.body) is not None:
                 return body
-        return pages.encode(await self._read(cursor))
+        return (await self._read(cursor))[1]
 
     async def respond_at_end(self) -> bytes:
         """Return an empty JSON page with the cursor of the feed's end. It never waits for an event,
@@ -46,6 +49,13 @@ class EventFeed:
             end = await self._source.end()
         return pages.encode(FeedPage((), end.position, end.chain, end.position))
 
-    async def _read(self, cursor: Cursor) -> FeedPage:
-        async with self._permit:
-            return await self._source.read(cursor)
+    async def _read(self, cursor: Cursor) -> tuple[FeedPage, bytes]:
+        """The page after `cursor`, and its JSON. Requests at one cursor share a read, because an
+        event wakes all polls at once (PROTOCOL 4.5)."""
+
+        async def fetch() -> tuple[FeedPage, bytes]:
+            async with self._permit:
+                page = await self._source.read(cursor)
+            return page, pages.encode(page)
+
+        return await (self._shared.read(cursor, fetch) if on_loop() else fetch())

@@ -280,3 +280,18 @@ def test_shutdown_ends_polls_and_rejects_new_polls(bench):
 def test_a_poll_without_an_event_loop_returns_an_empty_page_after_its_wait(bench):
     assert json.loads(run_blocking(bench.feed.respond(END, 1))) == {"events": [], "next": str(END)}
     assert bench.watcher.waiting == 0
+
+
+def test_polls_that_arrive_together_at_one_cursor_share_a_read(bench, monkeypatch):
+    """They arrive during another read, which may predate a write that they know of."""
+    monkeypatch.setattr("emporium.core.http.overload.shared_reads.MAX_WAIT_MS", 60_000)
+    connections = bench.frontend.connections
+    bench.changes.append(HOLD)
+    connections.held = []
+    tasks = [bench.loop.start(bench.feed.respond(END, 60_000)) for _ in range(50)]
+    bench.loop.until(lambda: connections.held)
+    held, connections.held = connections.held, None
+    for done in held:
+        done()
+    assert len({bench.loop.finish(task) for task in tasks}) == 1
+    assert len(bench.calls) == 2
