@@ -43,7 +43,7 @@ EXPECTED = (
     " session_opened lease_lapsed leases_granted cached_reads fills refused_fills holder_lapses"
     # purchases
     " purchases refusals repeats retries storms asked_again conflicts unknown_outcomes restocks"
-    " items_restocked"
+    " items_restocked batches lone_writes sent_alone single_attempts"
     " orders_read found_recorded fenced_takes_epoch fenced_takes_deadline overloaded"
     # feature level 3
     " started_at_level_1 started_at_level_2 started_at_level_3 upgrades_with_sales"

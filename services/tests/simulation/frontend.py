@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from emporium.core.contracts.health.leaders import NO_REPLICA
 from emporium.core.contracts.messages import shop_requests as shop
+from emporium.core.contracts.messages.batches import Batch, Decided, SendAlone, Undecided
 from emporium.core.contracts.messages.cache_requests import item_key, topic_key
 from emporium.core.contracts.messages.catalog_requests import (
     ChangeItem,
@@ -33,6 +34,7 @@ from emporium.core.contracts.messages.order_requests import (
 )
 from emporium.core.ops import errors
 from emporium.core.replication.feature_levels import levels
+from emporium.roles.frontend.routing.purchasing import may_join
 from emporium.roles.frontend.routing.tries import MOST_TRIES, Tries
 from emporium.roles.frontend.routing.view import ClusterChange, ObservedLeader
 from tests.simulation.holders import Cache, CacheClient, Process
@@ -43,6 +45,7 @@ if TYPE_CHECKING:
 OrderWrite = Purchase | shop.PlaceOrder | shop.SettleOrder
 ItemWrite = ChangeItem | shop.CreateItems | shop.EditItems
 DEFINITE = (
+    Decided,
     OrderRecorded,
     PurchaseRefused,
     PurchaseConflict,
@@ -99,6 +102,7 @@ class Frontend(Process):
         self.cache_client = CacheClient(self) if store.plan.cache_mode == "frontend" else None
         self._jobs: dict[int, Job] = {}
         self._number = 0
+        self._forming: list[tuple[OrderWrite, Done]] = []  # the next batch
 
     # --- life ---
 
@@ -120,6 +124,9 @@ class Frontend(Process):
         jobs, self._jobs = self._jobs, {}
         for job in jobs.values():
             job.done(None, cached=False)
+        forming, self._forming = self._forming, []
+        for _, done in forming:
+            done(None, cached=False)
 
     def shut_down(self) -> bool:
         """With its holder, if it has one."""
@@ -171,7 +178,36 @@ class Frontend(Process):
         """Buy or sell."""
         in_turn = self.world.chance(0.15)  # by a seed's route
         write = Tries(self.view, "order", in_turn=in_turn)
-        self._begin("order", purchase, patience_ms, done, write=write)
+        gather_ms = self.store.plan.gather_ms
+        if not (gather_ms and self.alive and may_join(purchase)):
+            self._begin("order", purchase, patience_ms, done, write=write)
+            return
+        if not self._forming:
+            deadline = self.world.now + patience_ms
+            self.world.after(gather_ms, self._send_batch, self.life, write, deadline)
+        self._forming.append((purchase, self.store.recorder.recording(self.name, purchase, done)))
+
+    def _send_batch(self, life: int, tries: Tries, deadline: float) -> None:
+        if life != self.life or not self.runs(self._send_batch, life, tries, deadline):
+            return
+        members, self._forming = self._forming, []
+
+        def distribute(answer: object, **_: bool) -> None:
+            if isinstance(answer, errors.RequestError):
+                answer = Decided((SendAlone(),) * len(members))
+            outcomes = answer.outcomes if isinstance(answer, Decided) else [answer] * len(members)
+            for (write, done), outcome in zip(members, outcomes, strict=True):
+                if not isinstance(outcome, Undecided):
+                    done(outcome, cached=False)
+                    continue
+                job = self._add("order", write, deadline, done, write=tries.for_one())
+                if failure := errors.of_failure(outcome):
+                    self._failed(job, failure)
+                else:
+                    self._ask(job)
+
+        batch = Batch(tuple(write for write, _ in members))
+        self._ask(self._add("order", batch, deadline, distribute, write=tries))
 
     def change(self, change: ItemWrite, patience_ms: float, done: Done) -> None:
         """The operator's change."""
@@ -219,12 +255,16 @@ class Frontend(Process):
             done(None, cached=False)
             return
         done = self.store.recorder.recording(self.name, payload, done)
-        self._number += 1
-        deadline = self.world.now + patience_ms
-        job = Job(self._number, role, payload, deadline, done, key, write)
-        self._jobs[job.number] = job
-        self.world.at(deadline, self._give_up, self.life, job.number)
+        job = self._add(role, payload, self.world.now + patience_ms, done, key, write)
         self._set_out(self.life, job)
+
+    def _add(self, role, payload, deadline, done, key="", write=None) -> Job:
+        self._number += 1
+        job = self._jobs[self._number] = Job(
+            self._number, role, payload, deadline, done, key, write
+        )
+        self.world.at(max(deadline, self.world.now), self._give_up, self.life, job.number)
+        return job
 
     def _set_out(self, life: int, job: Job) -> None:
         if not self.runs(self._set_out, life, job) or job.number not in self._jobs:
@@ -340,6 +380,10 @@ class Frontend(Process):
         elif isinstance(failure, errors.FeatureNotEnabled):
             self._finish(job, failure, cached=False)
         elif isinstance(payload, DEFINITE):
+            try:
+                payload = job.write.answered(job.payload, payload) if job.write else payload
+            except errors.OutcomeUnknown as error:
+                payload = error
             self._finish(job, payload, cached=False)
         elif isinstance(payload, ItemFound | ItemList):
             self._fill(job, payload)

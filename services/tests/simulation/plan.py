@@ -116,6 +116,8 @@ class Plan:
     drift: float = DRIFT  # each clock runs this much faster or slower, at most
     at_the_edge: bool = False  # each runs just so much faster or slower
     wire: bool = False  # messages go through their wire form
+    gather_ms: float = 0.0  # how long a frontend collects writes for a batch; 0: it sends each
+    old_catalog: int = -1  # the catalog replica that takes no batches, as in a rolling upgrade
     think_ms: float = 60.0
     reads: float = 0.45  # share of reads among what clients do
     restocks: int = 0
@@ -195,6 +197,10 @@ def full_plan_of(seed: int) -> Plan:
         plan = plan.changed(rooms=True, think_ms=plan.think_ms / 3)
     if Random(f"disks {seed}").randrange(4) == 0:
         plan = plan.changed(faults=plan.faults | BAD_DISKS)
+    if seed % 2:
+        plan = plan.changed(gather_ms=plan.think_ms / 4)
+    elif seed % 6 == 0:
+        plan = plan.changed(old_catalog=0)
     long_liveness, share = random.randrange(40) == 0, random.choice((0.25, 1.0))
     return plan.changed(
         liveness=True,

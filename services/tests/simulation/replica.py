@@ -179,6 +179,7 @@ class Replica:
             batch_rows=plan.batch_rows,
             write_units=plan.write_units,
             apply_entries=plan.apply_entries,
+            adopted_rows=1,
             pending_proposals=plan.pending_proposals,
             steady_ms=plan.steady_ms,
             address_wait_ms=plan.address_wait_ms,
@@ -475,7 +476,8 @@ class Replica:
         for peer in self.store.replicas[self.role]:
             if peer is not self:
                 network.send(self.name, peer.name, peer.deliver, event)
-        seen = fx.Seen(heartbeat)
+        is_old = heartbeat.replica == self.store.plan.old_catalog
+        seen = fx.Seen(heartbeat, wire.OLDEST_MESSAGE_VERSION) if is_old else fx.Seen(heartbeat)
         if needs_heartbeat("order", heartbeat):
             for order in self.store.replicas["order"]:
                 network.send(self.name, order.name, order.deliver, seen)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.simulation.plants.batch_plants import BATCH_PLANTS
 from tests.simulation.plants.cart_plants import CART_PLANTS
 from tests.simulation.plants.planting import Plant
 from tests.simulation.plants.plants import PLANTS
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.full
 
 @pytest.mark.parametrize(
     "plant",
-    [*PLANTS, *PLANTS_BY_MODE, *CART_PLANTS],
+    [*PLANTS, *PLANTS_BY_MODE, *CART_PLANTS, *BATCH_PLANTS],
     ids=lambda plant: f"{plant.name} {'carts' if plant.carts else plant.mode}".rstrip(),
 )
 def test_planted_bug_is_caught(plant: Plant) -> None:

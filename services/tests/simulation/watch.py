@@ -21,8 +21,10 @@ import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from emporium.core.contracts.messages.batches import Decided, SendAlone
 from emporium.core.contracts.messages.catalog_requests import (
     LedgerMismatch,
+    RequestTake,
     TakeDecided,
     TakeFenced,
 )
@@ -195,6 +197,8 @@ class Watch:
         """A replica sends a message to the other group."""
         if isinstance(message, TakeDecided):
             self.replied(message.outcome)
+        elif isinstance(message, RequestTake):
+            self.world.count("single_attempts")
 
     def replied(self, payload: object) -> None:
         """A replica answers."""
@@ -202,6 +206,12 @@ class Watch:
             self.world.count(f"fenced_takes_{payload.reason}")
         elif isinstance(payload, Overloaded):
             self.world.count("overloaded")
+        elif isinstance(payload, Decided):
+            self.world.count("batches" if payload.outcomes[1:] else "lone_writes")
+            for outcome in payload.outcomes:
+                self.replied(outcome)
+        elif isinstance(payload, SendAlone):
+            self.world.count("sent_alone")
         elif isinstance(payload, LedgerMismatch):
             raise SimulationFailure(f"a false alarm: {payload}")
 

@@ -38,7 +38,7 @@ from emporium.core.ops.errors import (
 from emporium.core.ops.telemetry import logs
 from emporium.core.replication.feature_levels import levels
 from emporium.core.replication.messages import Heartbeat
-from emporium.core.replication.wire import Record
+from emporium.core.replication.wire import NEWEST_MESSAGE_VERSION, Record
 
 CALLS_IN_FLIGHT = 4_096
 FRONTEND_DELAY_MS = 2_000.0
@@ -207,6 +207,11 @@ class ConnectionManager:
     def connected(self, role: str, replica: int) -> bool:
         """Whether there is a stream to the replica now."""
         return self._stream(role, replica) is not None
+
+    def version(self, role: str, replica: int) -> int:
+        """The message version of the stream to the replica; the newest if there is none."""
+        stream = self._stream(role, replica)
+        return NEWEST_MESSAGE_VERSION if stream is None else stream.version
 
     def refuses(self, role: str, replica: int) -> bool:
         """Whether the replica's port refused the last attempt to connect."""

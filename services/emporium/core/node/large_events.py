@@ -1,7 +1,7 @@
 """Spreads large requests and pushes (messages from the other group) over several steps.
 
 The cost of a cart or an item batch grows with its size. Large events wait in a separate queue,
-which consensus messages and small requests overtake. A burst of large requests therefore cannot
+which consensus messages and small batches overtake. A burst of large requests therefore cannot
 delay consensus messages for so long that the leader loses its quorum.
 """
 

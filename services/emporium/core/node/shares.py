@@ -47,7 +47,6 @@ MAX_DEBT_MS: Final = 250.0
 and block that request kind for a long time."""
 MAX_WAIT_MS: Final = 2_000.0
 MAX_WAITING: Final = 1_024
-SMALL_LINES: Final = 16
 LARGE_LINES: Final = 256
 """The maximum total lines of concurrent large writes. A single write may exceed it."""
 

@@ -2,7 +2,7 @@
 
 For a traced purchase, the leader of each group records:
 
-- a span for the request (`order/Purchase`, `catalog/RequestTake`), from the step that receives the
+- a span for the request (`order/Purchase`, `catalog/SubmitBatch`), from the step that receives the
   request until the reply;
 - a span for its log entry (`append`), until a majority has it on disk, with an event for each
   replica that has persisted it;
@@ -18,24 +18,21 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
+from emporium.core.contracts.messages.batches import Decided, SubmitBatch
 from emporium.core.contracts.messages.carried_trace import CarriedTrace
 from emporium.core.contracts.messages.catalog_requests import (
     Change,
-    LedgerPart,
-    RequestTake,
     Take,
     TakeDecided,
 )
-from emporium.core.contracts.messages.ledger_rows import LedgerRows, RecordRows
-from emporium.core.contracts.messages.order_requests import RecordSales
+from emporium.core.contracts.messages.ledger_rows import RecordRows
+from emporium.core.contracts.messages.order_requests import OrderRecorded, RecordSales
 from emporium.core.contracts.messages.shop_requests import (
     ItemCommand,
     OrderBatch,
     OrderCommand,
-    SubmitOrder,
 )
 from emporium.core.ledger.received_rows import rows_in
-from emporium.core.ledger.records import order_count, places_order
 from emporium.core.node.node import Node
 from emporium.core.ops import errors
 from emporium.core.ops.telemetry import logs
@@ -76,8 +73,8 @@ class TracedNode:
         self.waits_for_disk, self.wake_at = node.waits_for_disk, node.wake_at
         self.status, self.awaits = node.status, node.awaits
         self._contexts: dict[str, str] = {}  # trace contexts by idempotency key
-        # Open request spans by correlation id. An order that was pushed to the catalog has no
-        # correlation id, so its idempotency key is used instead.
+        # Open request spans by correlation id. An attempt that was pushed to the catalog has none,
+        # so its number is used instead.
         self._requests: dict[object, Span] = {}
         self._appends: list[_Append] = []
         self._invalidations: dict[tuple[str, int], Span] = {}  # by holder and index
@@ -111,7 +108,7 @@ class TracedNode:
                 for message in messages:
                     if isinstance(message, CarriedTrace) and sampled(message.context):
                         _keep(self._contexts, message.request_id, message.context)
-                    elif isinstance(message, RequestTake | SubmitOrder):
+                    elif isinstance(message, SubmitBatch):
                         self._requested(message)
             case Received(envelope=envelope) if isinstance(envelope.message, Appended):
                 for append in self._appends if envelope.message.accepted else ():
@@ -120,13 +117,13 @@ class TracedNode:
             case FromLeaseHolder(message=Invalidated(holder=holder, index=index)):
                 _end(self._invalidations, (holder, index))
 
-    def _requested(self, request: RequestTake | SubmitOrder) -> None:
-        asked = request.take if isinstance(request, RequestTake) else request.request
-        request_id = asked.request_id
-        if request_id in self._contexts:
-            # On a retry, end the previous attempt's span, which would otherwise stay open.
-            _end(self._requests, request_id)
-            self._begin(request_id, request, self._contexts[request_id], request_id)
+    def _requested(self, attempt: SubmitBatch) -> None:
+        for key in self._traced_keys(attempt):
+            self._begin(attempt.number, attempt, self._contexts[key], key)
+
+    def _traced_keys(self, attempt: SubmitBatch) -> list[str]:
+        """A frontend sends a traced write alone."""
+        return [x.request_id for x in attempt.writes[:1] if x.request_id in self._contexts]
 
     def _begin(self, key: object, payload: object, context: str, request_id: str = "") -> None:
         """Begin a request's span, which becomes the parent of the purchase's later spans."""
@@ -187,16 +184,14 @@ class TracedNode:
         for messages in effects.pushes.values():
             for message in tuple(messages):
                 match message:
-                    case RequestTake(take=take) | SubmitOrder(request=take) if (
-                        take.request_id in self._contexts
-                    ):
-                        carried = CarriedTrace(take.request_id, self._contexts[take.request_id])
-                        messages.insert(messages.index(message), carried)
-                    case LedgerRows() | LedgerPart() if self._requests:
-                        for row in filter(places_order, (row for row, _ in rows_in(message))):
-                            _end(self._requests, row.request_id, order=order_count(row))
-                    case TakeDecided(request_id=request_id, outcome=outcome):
-                        self._answered(request_id, outcome)
+                    case SubmitBatch():
+                        for key in self._traced_keys(message):
+                            carried = CarriedTrace(key, self._contexts[key])
+                            messages.insert(messages.index(message), carried)
+                    case TakeDecided(number=number, outcome=Decided(outcomes=[outcome])):
+                        self._answered(number, outcome)
+                    case TakeDecided(number=number, outcome=outcome):
+                        self._answered(number, outcome)
         for reply in effects.replies:
             self._answered(reply.correlation_id, reply.payload)
 
@@ -208,6 +203,8 @@ class TracedNode:
         if isinstance(error, errors.ServiceError):
             self._tracer.fail(span, type(error).__name__, error.detail)
             reason = ""  # the span's error description already contains the reason
+        if isinstance(answer, OrderRecorded):
+            span.set_attributes(prefixed({"order": answer.sale.number}))
         _end(self._requests, key, answer=type(answer).__name__, reason=reason)
 
 

@@ -18,6 +18,7 @@ from emporium.core.replication.heartbeats.vital_signs import Vitals
 from emporium.core.replication.messages import Entry, Envelope, Heartbeat, Snapshot
 from emporium.core.replication.snapshots.proofs import RowProof
 from emporium.core.replication.snapshots.rows import INDEXED, Row
+from emporium.core.replication.wire import NEWEST_MESSAGE_VERSION
 
 # --- stable storage ---
 
@@ -197,9 +198,10 @@ class Pushed(Struct, frozen=True):
 
 
 class Seen(Struct, frozen=True):
-    """A heartbeat of a replica of another group."""
+    """A heartbeat of a replica of another group, which speaks this message `version`."""
 
     heartbeat: Heartbeat
+    version: int = NEWEST_MESSAGE_VERSION
 
 
 class Reported(Struct, frozen=True):

@@ -20,6 +20,7 @@ class CatalogWatch:
         self.epoch = self._commit = 0
         self.stamp = 0  # ms since 1970; 0 before the first heartbeat
         self.number = 0  # incremented at each change of the catalog's leader or group
+        self.takes_batches = True  # False while the leader runs 0.8.0
         self._observed_at = -math.inf  # when this group's leader last sent a heartbeat
 
     def observe(self, heartbeat: Heartbeat, now: float) -> bool:

@@ -109,7 +109,7 @@ class LedgerFollower:
         self._refuse(context, f"{reason}: catalog and order histories have diverged")
 
     def look_again(self, context: Context) -> None:
-        """Contact a new catalog leader at once. If it belongs to another group, such as a restored
+        """Check the catalog's leader at once. If it belongs to another group, such as a restored
         catalog, the old registration is void."""
         if self._watch.group != self._group:
             self.registered = False

@@ -23,22 +23,18 @@ AGAIN_MS = 50.0  # pause after a proposal that failed
 FEED_PAUSE_MS = 50.0  # the longest batching pause while a feed consumer waits
 BATCH_SALES = 128  # the maximum number of rows in one log entry
 
-Recorded = Callable[[Context, LedgerRecord, int], None]
-"""Called with a ledger row and its log index when the row has been applied."""
 Interrupted = Callable[[Context, LedgerRecord], None]
 """Called for each proposed row whose commit was unknown when the leadership ended."""
 
 
 class SaleRecorder:
-    """Records ledger rows during one leadership. It calls `recorded` for each committed row, even
-    during a leadership transfer, and `interrupted` if the leadership ends before the commit is
-    known."""
+    """Records ledger rows during one leadership. It calls `interrupted` if the leadership ends
+    before the commit of a row is known."""
 
     def __init__(
         self,
         state: OrderState,
         pending_requests: PendingRequests,
-        recorded: Recorded,
         interrupted: Interrupted,
         pause_ms: float = 0.0,
     ) -> None:
@@ -46,7 +42,6 @@ class SaleRecorder:
         self.sequencer = SaleSequencer()
         self._state = state
         self._pending = pending_requests
-        self._recorded = recorded
         self._interrupted = interrupted
         self._pause_ms = pause_ms
         self._stopped = True
@@ -142,13 +137,11 @@ class SaleRecorder:
         if proposed is not self.proposed:  # the proposal belongs to an earlier leadership
             return
         proposed.difference_update([sale.request_id for sale in sales])
-        if isinstance(answer.fact, SalesRecorded):
-            for sale in sales:
-                self._recorded(context, sale, answer.index)
-        elif self._stopped:
+        is_recorded = isinstance(answer.fact, SalesRecorded)
+        if not is_recorded and self._stopped:
             for sale in sales:
                 self._interrupted(context, sale)
-        else:
+        elif not is_recorded:
             self._failed = True
             what = f"sale {sales[0].number}: {answer.status} {answer.fact}"
             context.report("record_failed", what[:200])

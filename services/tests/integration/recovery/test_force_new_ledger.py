@@ -10,8 +10,8 @@ from emporium.core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     Register,
     RegisterOrders,
-    StockTaken,
     TakeConflict,
+    TakenBefore,
 )
 from emporium.core.contracts.messages.events import BASELINE, ItemBatch, ItemState
 from emporium.core.ledger.event_feed import read_feed
@@ -69,7 +69,7 @@ def test_the_catalog_gets_the_sales_that_only_the_orders_have(folder, level):
     ledger = history.state.ledger
     register = Register(RegisterOrders(history.group, 1, ledger.length, ledger.chain), START)
     assert isinstance(catalog.apply(2, wire.encode(register)).fact, OrdersRegistered)
-    assert catalog.apply(3, history.take(2)).fact == StockTaken(ledger.find(key(2)))
+    assert catalog.apply(3, history.take(2)).fact == TakenBefore(ledger.find(key(2)))
     assert catalog.apply(4, history.take("new")).fact == history.buy("new")
 
 

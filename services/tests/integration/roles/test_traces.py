@@ -22,9 +22,9 @@ SPANS = [  # their role and name, and those of the span that each belongs to
     ("frontend POST /v1/orders", CALLER),
     ("frontend order/Purchase", "frontend POST /v1/orders"),
     ("order order/Purchase", "frontend order/Purchase"),
-    ("catalog catalog/RequestTake", "order order/Purchase"),
-    ("catalog catalog/append", "catalog catalog/RequestTake"),
-    ("catalog catalog/invalidate", "catalog catalog/RequestTake"),
+    ("catalog catalog/SubmitBatch", "order order/Purchase"),
+    ("catalog catalog/append", "catalog catalog/SubmitBatch"),
+    ("catalog catalog/invalidate", "catalog catalog/SubmitBatch"),
     ("order order/append", "order order/Purchase"),
 ]
 

@@ -311,11 +311,11 @@ class Attempt:
             self.world.after(10.0, self._try)
             return
         else:
-            self._find_out()
+            self.find_out()
             return
         self._then()
 
-    def _find_out(self) -> None:
+    def find_out(self) -> None:
         """Ask what became of it (PROTOCOL 3.5)."""
 
         def done(answer: object, **_: bool) -> None:

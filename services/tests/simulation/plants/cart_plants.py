@@ -7,17 +7,19 @@ from tests.simulation.plants.planting import Plant
 from tests.simulation.plants.plants import PLANTS
 
 NOT_SHOWN = {
-    "repeat before release": "the order leader reports a cart only after the ledger has its row",
+    "ledger before release": "only a lookup shows the row early, and the shop checker sees none",
     "a sale does not match its chain hash": "there are no sale rows; see `shop_plants` instead",
 }
 """By name: why a bug cannot be seen."""
 FIRST_SEEDS = {
     "length-only log sync": 42,
     "no no-op": 17,
+    "an amnesiac votes at once": 164,
+    "the greatest id leads with its own log": 49,
     "equal timeouts": 258,
     "a new order leader answers before it has registered": 56,
     "decide when proposing": 47,
-    "refusal not recorded": 123,
+    "refusal not recorded": 136,
     "accept an old fill": 84,
     "a journal is trusted after a sync failed": 23,
     "an unknown outcome is reported as not done": 64,

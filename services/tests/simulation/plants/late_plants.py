@@ -5,8 +5,6 @@ from typing import Any
 
 from msgspec import structs
 
-from emporium.core.contracts.messages.catalog_requests import TakeRefused
-from emporium.core.contracts.messages.shop_requests import Rejection
 from emporium.core.leases.holder import LeaseHolder
 from emporium.core.leases.manager import LeaseManager
 from emporium.core.replication.election.election import Election
@@ -18,22 +16,10 @@ from emporium.core.replication.messages import ReturnLease
 from emporium.core.replication.reads.reads import Reads
 from emporium.core.replication.snapshots.pieces import Batch
 from emporium.roles.catalog import state_machine
-from emporium.roles.catalog.service import CatalogService
+from emporium.roles.catalog.orders.attempts import Attempts
 from emporium.roles.frontend.routing.tries import Tries
-from tests.simulation.plants.planting import Plant
+from tests.simulation.plants.planting import Plant, always
 from tests.support.in_memory.memory_journal import MemoryJournal
-
-
-def _is_rejection(fact: object) -> bool:
-    return isinstance(fact, TakeRefused | Rejection)
-
-
-def _refusal_at_once(original: Any) -> Any:
-    def decided(self: Any, answer: Any) -> Any:
-        reply = original(self, answer)
-        return structs.replace(reply, index=0) if _is_rejection(answer.fact) else reply
-
-    return decided
 
 
 def _no_blanket(original: Any) -> Any:
@@ -136,9 +122,9 @@ LATE_PLANTS = (
     Plant(
         "a refusal before release",
         "4.3",
-        CatalogService,
-        "_decided",
-        _refusal_at_once,
+        Attempts,
+        "_revealed",
+        always(0),
         1,
         "two holders",
         "refused, holder cut off",

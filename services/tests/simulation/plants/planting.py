@@ -226,6 +226,10 @@ PROFILES["few buyers"] = {  # so that a stale cache entry is read before the nex
     "copies": 32,  # large enough that the entry is not evicted
     "think_ms": 4.0,
 }
+PROFILES["old batches"] = {"frontends": 1, "clients": 4, "think_ms": 20.0, "gather_ms": 15.0}
+PROFILES["batches"] = {**PROFILES["old batches"], **CRASHES, "fault_ms": 1_500.0}
+PROFILES["shop batches"] = {**PROFILES["shop"], "catalogs": 3, "frontends": 1, "gather_ms": 15.0}
+PROFILES["old catalog"] = {"old_catalog": 0}
 PROFILES["rooms"] = {**PROFILES["conference"], "rooms": True}
 PROFILES["short pages"] = {**PROFILES["conference"], "small_limits": True}
 

@@ -105,9 +105,9 @@ def _forget_ids(original: Any) -> Any:
 
 def _new_id(_original: Any) -> Any:
     def resent(_self: Any, submission: Any) -> Any:
-        request, attempts = submission.request, len(submission.numbers)
-        key = f"{request.request_id}-{attempts}"
-        return replace(request, request_id=key) if attempts > 1 else request
+        attempts = len(submission.numbers)
+        suffix = f"-{attempts}" if attempts > 1 else ""
+        return tuple(replace(x, request_id=x.request_id + suffix) for x in submission.writes)
 
     return resent
 
@@ -238,16 +238,6 @@ PROTOCOL_PLANTS = (
         "holder cut off",
     ),
     Plant(
-        "repeat before release",
-        "4.3",
-        CatalogService,
-        "_repeat_index",
-        always(ZERO),
-        1,
-        "two holders",
-        "repeated, holder cut off",
-    ),
-    Plant(
         "ledger before release",
         "4.3",
         CatalogService,
@@ -255,7 +245,7 @@ PROTOCOL_PLANTS = (
         _all_sales,
         1,
         "two holders",
-        "holder cut off",
+        "found, holder cut off",
     ),
     Plant(
         "a deposed leader grants leases",

@@ -11,6 +11,7 @@ from emporium.core.replication import effects as fx
 from emporium.core.replication import messages as m
 from emporium.core.replication.states import State
 from emporium.roles.frontend.routing.view import ClusterView, ObservedLeader
+from tests.simulation.clients.clients import Attempt
 from tests.simulation.replica import Replica
 from tests.simulation.world import SimulationFailure
 
@@ -244,20 +245,15 @@ def holder_cut_off(store: Store) -> Script:
         _speak_again(store)
 
 
-def repeated_holder_cut_off(store: Store) -> Script:
-    """The same, and the order replica hears nothing and asks for each take again: the second time
-    its outcome is known."""
-    catalog, order = store.by_rank("catalog")[0], store.by_rank("order")[0]
-    yield _opened(catalog)
+def found_holder_cut_off(store: Store) -> Script:
+    """The same, and the customer looks up the key before the purchase is acknowledged."""
+    yield _opened(store.by_rank("catalog")[0])
     yield _copies_of_item_1(store)
     _silence_last_frontend(store)
-    ledger = _core(catalog).applier.machine.ledger
-    for client in store.clients[:2]:
-        client.buy_once("1")
-    before = ledger.length
-    yield lambda: bool(ledger.length > before + 1)
-    node = cast("Any", order.node)
-    node.service._submissions.retry_all(node)
+    purchase = Purchase("1", 1, "buy", "looked-up", forwarded=False)
+    attempt = Attempt(store.clients[0], purchase, lambda: None)
+    attempt.begin()
+    store.world.after(20.0, attempt.find_out)
     _look_often(store, 250.0)
     since = store.world.now
     yield lambda: store.world.now > since + 300.0
@@ -434,8 +430,8 @@ SCRIPTS: dict[str, Callable[[Store], None]] = {
     "figure eight": follow(figure_eight),
     "straggler": follow(straggler),
     "longer log": follow(longer_log),
+    "found, holder cut off": follow(found_holder_cut_off),
     "holder cut off": follow(holder_cut_off),
-    "repeated, holder cut off": follow(repeated_holder_cut_off),
     "old echo": follow(old_echo),
     "transfer, holder cut off": follow(transfer_holder_cut_off),
     "slow deposed leader": follow(slow_deposed_leader),

@@ -6,6 +6,7 @@ Each keeps the replicas equal and the inventory balanced, so the product's own a
 
 from msgspec.structs import replace
 
+from emporium.core.contracts.messages.batches import Decided
 from emporium.core.contracts.messages.catalog_requests import OUT_OF_STOCK
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
 from emporium.core.contracts.messages.shop_requests import (
@@ -114,13 +115,15 @@ def _new_topic_only(original):
 
 
 def _retry_from_own_rows(original):
-    """A cart's retry is answered like that of a plain purchase, without the order's state."""
+    """The order leader answers a cart's retry by itself, without the order's state."""
 
-    def submit(self, context, request, deadline):
-        row = self._orders.find(request.request_id) if isinstance(request, PlaceOrder) else None
-        if row is not None and caused_by(row, fingerprint_of(request)):
-            return HeldReply(OrderResult(order_of(row), True, row.number, row.chain))  # noqa: FBT003
-        return (yield from original(self, context, request, deadline))
+    def submit(self, context, writes, deadline):
+        cart = writes[0] if len(writes) == 1 and isinstance(writes[0], PlaceOrder) else None
+        row = cart and self._orders.find(cart.request_id)
+        if row and caused_by(row, fingerprint_of(cart)):
+            result = OrderResult(order_of(row), True, row.number, row.chain)  # noqa: FBT003
+            return HeldReply(Decided((result,)))
+        return (yield from original(self, context, writes, deadline))
 
     return submit
 
@@ -129,10 +132,12 @@ def _other_settlement(original):
     """A confirmation or cancellation that is sent again asks for the other state."""
 
     def resent(self, submission):
-        request = original(self, submission)
-        if isinstance(request, SettleOrder) and len(submission.numbers) > 1:
-            return replace(request, state=CANCELLED if request.state == CONFIRMED else CONFIRMED)
-        return request
+        return tuple(
+            replace(each, state=CANCELLED if each.state == CONFIRMED else CONFIRMED)
+            if isinstance(each, SettleOrder) and len(submission.numbers) > 1
+            else each
+            for each in original(self, submission)
+        )
 
     return resent
 

@@ -22,6 +22,7 @@ from emporium.core.replication.effects import (
 from emporium.core.replication.messages import Heartbeat
 from emporium.core.replication.snapshots.proofs import HasProofs, Proofs
 from emporium.core.replication.state_machine import Outcome
+from emporium.core.replication.wire import NEWEST_MESSAGE_VERSION
 from emporium.editions.activity import line_of
 
 
@@ -144,6 +145,8 @@ class FakeContext(Timed, GroupMember, HasProofs):
 class Replica:
     """A group of one: port, service, state machine, and a log that the test commits."""
 
+    catalog_version = NEWEST_MESSAGE_VERSION
+
     def __init__(
         self, machine: Machine, service: Service, context: FakeContext | None = None
     ) -> None:
@@ -203,7 +206,7 @@ class Replica:
 
     def see(self, heartbeat: Heartbeat) -> None:
         """A heartbeat of another group comes in."""
-        self.service.seen(self.context, Seen(heartbeat))
+        self.service.seen(self.context, Seen(heartbeat, self.catalog_version))
         self.service.tick(self.context)
 
     def wait(self, ms: float) -> None:

@@ -22,6 +22,7 @@ from emporium.core.contracts.messages.audit_requests import (
     StateSummary,
     TotalsAt,
 )
+from emporium.core.contracts.messages.batches import Batch, Decided
 from emporium.core.contracts.messages.cache_requests import (
     CacheMiss,
     LookupCache,
@@ -147,6 +148,8 @@ class FakeStore:
                 return self._page(views, payload)
             case ListUsers():
                 return ItemList("", (), 1, "")
+            case Batch(writes=writes):
+                return Decided(tuple(self(role, replica, each) for each in writes))
             case Purchase():
                 return self.buy(payload.item, payload.quantity, payload.side, payload.request_id)
             case ChangeItem():

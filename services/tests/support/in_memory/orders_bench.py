@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from msgspec.structs import astuple, replace
 
+from emporium.core.contracts.messages.batches import BATCH_VERSION, SubmitBatch
 from emporium.core.contracts.messages.catalog_requests import (
     BUY,
     LedgerPart,
@@ -14,7 +15,9 @@ from emporium.core.contracts.messages.catalog_requests import (
     RequestTake,
     Sale,
     StockTaken,
+    TakeConflict,
     TakeDecided,
+    TakenBefore,
     TakeRefused,
     TakeStock,
 )
@@ -30,8 +33,10 @@ from emporium.core.contracts.messages.shop_requests import (
     SubmitOrder,
 )
 from emporium.core.contracts.rules.plain_purchases import as_cart
+from emporium.core.ledger.decisions import decided_of
 from emporium.core.ledger.records import order_of
 from emporium.core.replication.effects import Call
+from emporium.roles.order import single_writes
 from emporium.roles.order.service import OrderService
 from emporium.roles.order.state_machine import OrderState
 from tests.support.fakes.fake_context import FakeContext, Replica, Said, heartbeat
@@ -40,14 +45,18 @@ from tests.support.in_memory.catalog_data import FAR, START, sales_of
 SALES = sales_of(40, FAR)  # newer than every request, so that each can be its result
 
 
-only_purchases = pytest.mark.parametrize("kind", ["purchase"], indirect=True)
-"""For what carts do not have: a reply from the ledger, a side, or a line in the activity log."""
+only_purchases = pytest.mark.parametrize("kind", ["purchase", "0.8.0"], indirect=True)
+"""For what carts do not have: a side, or a line in the activity log."""
+older_catalog = pytest.mark.parametrize("kind", ["0.8.0"], indirect=True)
+"""For a purchase that gets its reply from the ledger stream."""
 
 
 def _as_take(message: object) -> TakeStock | None:
     match message:
         case RequestTake(take=take):
             return take
+        case SubmitBatch():
+            return _as_take(single_writes.attempt_of(message))
         case SubmitOrder(request=PlaceOrder(request_id=key, lines=[line])):
             fence = (message.order_group, message.order_epoch, message.deadline_stamp)
             return TakeStock(line.item, line.quantity, BUY, key, *fence)
@@ -120,15 +129,22 @@ class Orders(Replica):
             super().hear(call, payload)
             return
         messages: list[object] = []
+        is_old = self.catalog_version < BATCH_VERSION
         if isinstance(payload, StockTaken):
             sale = payload.sale
             messages.append(LedgerPart(sale.number - 1, (sale,), 0, START))
-            result = OrderResult(order_of(sale), False, sale.number, sale.chain)  # noqa: FBT003
-            payload = result if self.carts else None
+            if self.carts:
+                payload = OrderResult(order_of(sale), False, sale.number, sale.chain)  # noqa: FBT003
+            elif is_old:
+                payload = StockTaken(sale) if isinstance(payload, TakenBefore) else None
         elif self.carts and isinstance(payload, TakeRefused):
             payload = Rejection(payload.reason)
+        results = StockTaken | OrderResult | Rejection | TakeRefused | TakeConflict
+        if isinstance(payload, results) and not is_old:
+            payload = decided_of([payload])
         if payload is not None:
-            messages.insert(0, TakeDecided(call.correlation_id, call.payload.request_id, payload))
+            key = call.payload.request_id if is_old else ""
+            messages.append(TakeDecided(call.correlation_id, key, payload))
         if messages:
             self.receive(*messages)
 

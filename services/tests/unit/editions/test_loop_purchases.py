@@ -11,7 +11,13 @@ from emporium.editions.bookstore import Bookstore
 from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory.frontend import MAX_WAITING, make_frontend
 from tests.support.in_memory.loop_server import THREADS, Server
-from tests.unit.roles.frontend.api.test_loop_routes import JSON, ORDER, purchases, request
+from tests.unit.roles.frontend.api.test_loop_routes import (
+    JSON,
+    ORDER,
+    purchases,
+    request,
+    writes_sent,
+)
 
 PURCHASES = [
     ("bookstore", "GET /buy?item_number=1", b""),
@@ -43,7 +49,7 @@ def test_many_more_requests_than_threads_are_in_flight(serve, edition, line, bod
     shop, count = make_frontend(edition=edition), 50 * THREADS
     server, shop.connections.held = serve(shop), []
     clients = [server.connect(request(line, TYPE, body)) for _ in range(count)]
-    server.until(lambda: len(shop.connections.held) == count)
+    server.until(lambda: count in (writes_sent(shop), len(shop.connections.held)))
     release(shop)
     assert {client.responses()[0].status for client in clients} <= {200, 404}
 
@@ -58,7 +64,7 @@ def test_purchases_share_the_queue_of_v1(serve, edition, line, body):
     v1, own = request("POST /v1/orders", JSON | token, ORDER), request(line, TYPE | token, body)
     for _ in range(LOOP_PERMITS):
         server.connect(v1)
-    server.until(lambda: len(shop.connections.held) == LOOP_PERMITS)
+    server.until(lambda: writes_sent(shop) == LOOP_PERMITS)
     waiting = [server.connect(own) for _ in range(MAX_WAITING)]
     server.until(lambda: server.dispatcher.orders == LOOP_PERMITS + MAX_WAITING)
 
@@ -68,11 +74,11 @@ def test_purchases_share_the_queue_of_v1(serve, edition, line, body):
     error = rejected.json if edition == "bookstore" else rejected.json["error"]
     assert (rejected.status, error["definite"]) == (503, True)
     assert "Retry-After" in rejected.headers
-    assert len(purchases(shop)) == LOOP_PERMITS
+    assert writes_sent(shop) == LOOP_PERMITS
 
     release(shop)
     assert {client.responses()[0].status for client in waiting} <= {200, 404}
-    assert len(purchases(shop)) == LOOP_PERMITS + MAX_WAITING
+    assert writes_sent(shop) == LOOP_PERMITS + MAX_WAITING
 
 
 @pytest.mark.parametrize(("edition", "line", "body"), PURCHASES)

@@ -324,9 +324,8 @@ class SearchItems(ShopRecord, frozen=True):
 
 
 class SubmitOrder(ShopRecord, frozen=True):
-    """A write that the order leader pushes to the catalog. As with TakeStock, the outcome is
-    TakeFenced if the sender's group or epoch is outdated, or the deadline has passed. The catalog
-    returns the outcome in a TakeDecided message with the same `number`."""
+    """A write in the catalog's log, and the message with which 0.8.0 pushes it. As with TakeStock,
+    the outcome is TakeFenced if its group or epoch is outdated, or its deadline has passed."""
 
     number: Int64
     request: PlaceOrder | SettleOrder | ExtendedPlaceOrder | ConditionalSettle | KeyedConfirmation

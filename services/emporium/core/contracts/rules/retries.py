@@ -5,12 +5,21 @@ cancellation has no stored outcome. Each attempt is decided by the order's curre
 change between attempts (PROTOCOL 6.3).
 """
 
+from emporium.core.contracts.messages.batches import Outcome, Undecided, Write
 from emporium.core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
+from emporium.core.contracts.messages.failures import OutcomeUnknown
 from emporium.core.contracts.messages.shop_requests import (
     ConditionalSettle,
     OrderResult,
     SettleOrder,
 )
+
+
+def after_retry(write: Write, outcome: Outcome) -> Outcome:
+    """The outcome to report if an earlier attempt of the write may have had an effect."""
+    if isinstance(outcome, Undecided) or may_hide_success(write, outcome):
+        return OutcomeUnknown(write.request_id)
+    return outcome
 
 
 def may_hide_success(request: object, response: object) -> bool:

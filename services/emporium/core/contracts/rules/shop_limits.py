@@ -25,6 +25,7 @@ from emporium.core.contracts.rules.supply_rules import supply_problems
 from emporium.core.contracts.rules.text import RULE, is_text
 
 MAX_LINES: Final = 2_000
+SMALL_LINES: Final = 16  # a write with more lines or items waits for its turn (`node/shares.py`)
 MAX_HOLD_SECONDS: Final = 7 * 24 * 60 * 60
 MAX_OPEN_HOLDS: Final = 250_000
 MAX_ITEMS: Final = 250_000

@@ -5,10 +5,11 @@ own iteration of the event loop, called a *pass*. The code of a short stage that
 system calls stays in the CPU's caches, and so runs much faster.
 """
 
+import asyncio
 import types
 from collections.abc import Generator
 from contextvars import ContextVar
-from typing import Final
+from typing import Any, Final
 
 MIN_ORDERS: Final = 8
 """The number of concurrent orders at which batching starts. With fewer orders, the additional loop
@@ -21,3 +22,8 @@ def next_pass() -> Generator[None]:
     """End a stage of the current request, by yielding to the loop if `IN_PASSES` is set."""
     if IN_PASSES.get():
         yield
+
+
+def shared_result() -> asyncio.Future[Any]:
+    """A result for which all requests of a pass can wait."""
+    return asyncio.get_running_loop().create_future()

@@ -190,6 +190,10 @@ class ClusterClient:
             raise failure
         return payload, timings
 
+    def is_traced(self) -> bool:
+        """Whether the calls of the current request get spans."""
+        return False
+
     def connected(self, role: str, replica: int) -> bool:
         """Whether there is a stream to the replica."""
         return self._caller.connected(role, replica)

@@ -15,6 +15,10 @@ class TracedClusterClient(ClusterClient):
         super().__init__(*parts, **more)
         self._tracer = tracer
 
+    def is_traced(self) -> bool:
+        """Whether the current trace is sampled."""
+        return sampled(logs.trace_id())
+
     async def call_async(
         self,
         role: str,

@@ -6,7 +6,10 @@ It uses no clock, threads or network, so the simulation runs the same code as th
 from typing import Protocol
 
 from emporium.core.contracts.health.leaders import NO_REPLICA
+from emporium.core.contracts.messages.batches import Batch, Decided
 from emporium.core.contracts.messages.missing_orders import ORDERS_MISSING
+from emporium.core.contracts.messages.shop_requests import SettleOrder
+from emporium.core.contracts.rules.retries import after_retry, may_hide_success
 from emporium.core.ops import errors
 from emporium.roles.frontend.routing.view import ObservedLeader
 
@@ -27,13 +30,13 @@ class View(Protocol):
 
 
 class Tries:
-    """Tracks the attempts of one write. They go to the leader of `role`, or with `in_turn` to its
-    replicas round-robin. `perhaps_done` becomes True once an attempt may have taken effect."""
+    """Tracks the attempts of a write or a batch. They go to the leader of `role`, or with `in_turn`
+    to its replicas round-robin. `perhaps_done` is set once an attempt may have taken effect."""
 
     def __init__(self, view: View, role: str, *, in_turn: bool) -> None:
         self.perhaps_done = False
         self._view = view
-        self._role = role
+        self.role = role
         self._in_turn = in_turn
         self._reason = "no leader is known"
         self._tried: frozenset[int] = frozenset()
@@ -43,12 +46,12 @@ class Tries:
     def target(self) -> int:
         """Return the replica to ask now; NO_REPLICA while none is known."""
         if self._in_turn:
-            chosen = self._view.choose(self._role, without=self._tried)
+            chosen = self._view.choose(self.role, without=self._tried)
             if chosen == NO_REPLICA and self._tried:
                 self._tried = frozenset()
-                chosen = self._view.choose(self._role)
+                chosen = self._view.choose(self.role)
             return chosen
-        leader = self._view.leader(self._role)
+        leader = self._view.leader(self.role)
         hint, self._hint = self._hint, _NO_HINT  # a leader hint is used for one attempt
         if hint.hint >= 0 and (leader is None or hint.epoch > leader.epoch):
             return hint.hint
@@ -69,6 +72,23 @@ class Tries:
         self._reason = error.detail
         self._tried |= {target}
 
+    def answered(self, request: object, response: object) -> object:
+        """The response to pass on. Raises OutcomeUnknown if it rejects a write that an earlier
+        attempt may have made. In a batch, only that write's outcome becomes unknown."""
+        if not self.perhaps_done:
+            return response
+        if isinstance(request, Batch) and isinstance(response, Decided):
+            return Decided(tuple(map(after_retry, request.writes, response.outcomes, strict=True)))
+        if isinstance(request, SettleOrder) and may_hide_success(request, response):
+            raise errors.OutcomeUnknown(request.request_id)
+        return response
+
+    def for_one(self) -> Tries:
+        """The further attempts of one write that this batch has left undecided."""
+        tries = Tries(self._view, self.role, in_turn=self._in_turn)
+        tries.perhaps_done = self.perhaps_done
+        return tries
+
     def pause_ms(self) -> float:
         """The backoff before the next attempt. The caller stops waiting early if the cluster view
         changes, for example when a leader is elected."""
@@ -80,7 +100,7 @@ class Tries:
         effect."""
         if self.perhaps_done:
             return errors.OutcomeUnknown(request_id)
-        return errors.NotServing(f"the {self._role} group is unavailable: {self._reason}")
+        return errors.NotServing(f"the {self.role} group is unavailable: {self._reason}")
 
 
 def _is_final(error: errors.EmporiumError) -> bool:

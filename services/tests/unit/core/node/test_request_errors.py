@@ -50,9 +50,7 @@ def failed(reply):
     "name",
     [
         "roles.order.service.OrderService._lines",
-        "roles.catalog.state_machine.CatalogState.known",
-        "roles.catalog.orders.sale_rule.SaleRule.rejection",
-        "roles.catalog.state_machine.CatalogState.copies_of",
+        "roles.catalog.orders.ordering.Ordering.lines_of",
     ],
 )
 def test_only_one_order_of_a_batch_fails(store, inject, monkeypatch, name, order):
@@ -94,8 +92,7 @@ def test_a_failed_report_counts_no_order_twice(store, inject, monkeypatch):
     ("name", "error"),
     [
         ("roles.order.submissions.Submissions._attempt", KeyError),
-        ("roles.catalog.service.CatalogService._commit_order", KeyError),
-        ("roles.catalog.service.CatalogService._reply", KeyError),
+        ("roles.catalog.orders.attempts.Attempts._reported", KeyError),
         ("roles.catalog.state_machine.CatalogState.known", errors.Corrupt),
     ],
 )
@@ -108,6 +105,6 @@ def test_an_error_after_a_change_or_of_the_disk_stops_the_replica(store, inject,
 
 def test_an_error_after_a_proposal_stops_the_replica(store, inject):
     """The handler need not declare this change."""
-    inject("roles.catalog.service.CatalogService._reply")
+    inject("roles.catalog.service.HeldReply")
     with pytest.raises(KeyError):
         store.operate(edit("b", price=1))

@@ -9,8 +9,14 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import StatusCode
 
+from emporium.core.contracts.messages.batches import Decided, SubmitBatch
 from emporium.core.contracts.messages.carried_trace import CarriedTrace
-from emporium.core.contracts.messages.catalog_requests import BUY, RequestTake, Take, TakeStock
+from emporium.core.contracts.messages.catalog_requests import (
+    BUY,
+    Take,
+    TakeDecided,
+    TakeStock,
+)
 from emporium.core.contracts.messages.failures import NotLeader, OutcomeUnknown, Unavailable
 from emporium.core.contracts.messages.order_requests import Purchase, PurchaseRefused
 from emporium.core.node import traced_node
@@ -23,6 +29,7 @@ from emporium.core.replication.messages import COMMAND, Entry, Invalidate
 CONTEXT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 TAKE = TakeStock("4", 1, BUY, "a-request-id", "group", 1, 0)
 PURCHASE = Purchase("4", 1, BUY, "a-request-id", forwarded=False)
+ATTEMPT = SubmitBatch(1, (PURCHASE,), "group", 1, 0)
 
 
 class Waits:
@@ -69,7 +76,7 @@ class Bench:
         """Step with an entry of the take."""
         entry = Entry(3, index, COMMAND, wire.encode(Take(TAKE, 0)), "")
         self.node.effects = Effects(persist=Persist(entries=[entry]))
-        self.step(Pushed("order", 0, (CarriedTrace("a-request-id", CONTEXT), RequestTake(1, TAKE))))
+        self.step(Pushed("order", 0, (CarriedTrace("a-request-id", CONTEXT), ATTEMPT)))
 
     def spans(self, name: str) -> list[ReadableSpan]:
         """The ended spans of this name."""
@@ -128,30 +135,33 @@ def test_the_answer_ends_the_span(
     assert span.status.status_code is status
 
 
-def test_a_repeated_take_begins_anew(bench: Bench) -> None:
-    """The first one has no answer of its own."""
+def test_the_span_of_an_attempt_ends_with_its_outcome(bench: Bench) -> None:
     bench.append(7)
-    bench.append(8)
-    assert len(bench.spans("catalog/RequestTake")) == 1
+    decided = TakeDecided(1, "", Decided((PurchaseRefused("out_of_stock"),)))
+    bench.node.effects = Effects(pushes={("order", 0): [decided]})
+    assert not bench.spans("catalog/SubmitBatch")
+    bench.step()
+    (span,) = bench.spans("catalog/SubmitBatch")
+    assert span.attributes["emporium.reason"] == "out_of_stock"
 
 
 def test_the_trace_is_sent_on(bench: Bench) -> None:
     """With a take that is pushed, before it, and with a purchase that is forwarded."""
-    bench.node.effects = Effects(pushes={("catalog", 0): [RequestTake(1, TAKE)]})
+    bench.node.effects = Effects(pushes={("catalog", 0): [ATTEMPT]})
     effects = bench.step(Request(Waits(CONTEXT), PURCHASE, 0.0))
     carried, take = effects.pushes["catalog", 0]
     assert isinstance(carried, CarriedTrace)
     assert carried.context[:36] == CONTEXT[:36]
     assert carried.context != CONTEXT  # it names the span here
-    assert take == RequestTake(1, TAKE)
+    assert take == ATTEMPT
     assert bench.traced.context_for(PURCHASE) == carried.context
 
 
 def test_a_purchase_without_a_trace_has_no_span(bench: Bench) -> None:
     """Nor does it send one on."""
-    bench.node.effects = Effects(pushes={("catalog", 0): [RequestTake(1, TAKE)]})
+    bench.node.effects = Effects(pushes={("catalog", 0): [ATTEMPT]})
     effects = bench.step(Request(Waits("an-id"), PURCHASE, 0.0))
-    assert effects.pushes["catalog", 0] == [RequestTake(1, TAKE)]
+    assert effects.pushes["catalog", 0] == [ATTEMPT]
     assert bench.traced.context_for(PURCHASE) == ""
 
 

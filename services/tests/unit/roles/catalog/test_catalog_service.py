@@ -121,17 +121,18 @@ def test_a_stock_deduction_is_answered_only_after_it_is_applied() -> None:
     assert said.index == replica.context.applied == 4
 
 
-def test_a_retry_gets_the_stored_outcome_without_a_new_log_entry() -> None:
+def test_a_retry_gets_the_stored_outcome() -> None:
     """The stock is not checked again, and the response waits until its index is visible."""
     replica = catalog()
     first = take(replica, "r1")
     replica.context.activity.clear()
     request(replica, take_stock("r1"))
-    assert not replica.context.proposed
+    replica.commit()
     said = answer(replica)
     assert said.payload == first
     assert said.index == replica.context.applied
     request(replica, take_stock("r1", quantity=2))
+    replica.commit()
     assert answer(replica).payload == TakeConflict()
     assert not replica.context.activity
 
@@ -262,8 +263,7 @@ def test_an_out_of_stock_purchase_gets_overloaded_while_the_only_rejection_table
     assert not replica.context.proposed
     later = max(replica.context.clock, state.stamp) - max(first, START)
     assert answer(replica).payload == Overloaded(KEEP_MS - later)
-    request(replica, take_stock("r2", "3"))
-    assert answer(replica).payload == TakeRefused("out_of_stock")
+    assert take(replica, "r2", "3") == TakeRefused("out_of_stock")
     assert isinstance(take(replica, "r4"), StockTaken)
     replica.ask(ChangeItem("3", None, 1, "c1"))
     replica.commit()

@@ -16,6 +16,7 @@ from emporium.core.contracts.messages.catalog_requests import (
     StockTaken,
     TakeConflict,
     TakeFenced,
+    TakenBefore,
     TakeRefused,
 )
 from emporium.core.contracts.messages.failures import Malformed
@@ -90,7 +91,7 @@ def test_a_retry_returns_the_same_sale_and_another_purchase_with_its_key_is_a_co
     state = open_catalog()
     first = state.apply(3, take("r1"))
     before = whole(state)
-    assert state.apply(4, take("r1")).fact == first.fact
+    assert state.apply(4, take("r1")).fact == TakenBefore(first.fact.sale)
     assert lines(state.apply(5, take("r1"))) == ()
     for other in (take("r1", "2"), take("r1", "1", 2), take("r1", side=SELL)):
         assert state.apply(6, other).fact == TakeConflict()
@@ -326,7 +327,7 @@ def test_a_catalog_restored_from_a_backup_keeps_its_ledger_and_idempotency_keys(
     assert lines[0] == "init,1,2,10,a,One"
     assert restored.ledger.visible(0) == 1
     assert restored.ledger.chain == state.ledger.chain
-    assert restored.apply(2, take("r1")).fact == sold
+    assert restored.apply(2, take("r1")).fact == TakenBefore(sold.sale)
     assert restored.apply(3, take("r2", "3")).fact == TakeRefused("out_of_stock")
 
 

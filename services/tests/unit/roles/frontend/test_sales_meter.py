@@ -35,7 +35,7 @@ def test_the_counts_and_latencies_of_a_second_are_reported_once_it_has_ended() -
     for took in (10, 10, 80):
         buy(meter, clock, took)
     with meter.purchase() as timer:
-        timer.refused = "out_of_stock"
+        timer.results = [("refused", "out_of_stock")]
     buy(meter, clock, 1, NotServing("down"))
     buy(meter, clock, 1, BadRequest("item", "no item"))
     meter.read()
@@ -50,16 +50,16 @@ def test_the_counts_and_latencies_of_a_second_are_reported_once_it_has_ended() -
 def test_every_purchase_outcome_except_a_bad_request_is_counted_with_its_reason() -> None:
     """A malformed request says nothing about the store."""
     clock, found = ManualClock(), list[tuple[str, str, float]]()
-    meter = SalesMeter(clock, lambda *each: found.append(each))
+    meter = SalesMeter(clock, lambda *each: found.append(each[:3]))
     buy(meter, clock, 20)
     buy(meter, clock, 2_000, NotServing("down"))
     buy(meter, clock, 1, BadRequest("item", "no item"))
     with pytest.raises(OutcomeUnknown):
         buy(meter, clock, 5_000, OutcomeUnknown("id"))
     with meter.purchase() as timer:
-        timer.refused = "out_of_stock"
+        timer.results = [("refused", "out_of_stock")]
     with meter.purchase() as timer:
-        timer.repeated = True
+        timer.results = [("repeated", "")]
     assert found == [
         *(("recorded", "", 0.02), ("failed", "not-serving", 2.0)),
         *(("unknown", "outcome-unknown", 5.0), ("refused", "out_of_stock", 0.0)),

@@ -68,7 +68,7 @@ def test_an_acknowledged_order_that_is_missing_or_replaced_is_counted_as_lost(
 def test_a_late_acknowledgement_with_the_number_of_another_order_is_counted_as_lost() -> None:
     """The checks have already read that order number when the acknowledgement arrives."""
     shop = sold(5)
-    shop.checks.acknowledged(replace(shop.store.sales[-1], request_id="late-customer-0001"))
+    shop.checks.acknowledged([replace(shop.store.sales[-1], request_id="late-customer-0001")])
     assert verdict(shop)[0] == 1
 
 

@@ -291,8 +291,8 @@ def test_the_fault_simulation_produces_unknown_outcomes_retries_rejections_and_o
 
 def new_id_per_retry(_submissions, submission):
     """A bug: each attempt is another purchase."""
-    request = submission.request
-    return replace(request, request_id=f"{request.request_id}-{len(submission.numbers)}")
+    (write,) = submission.writes
+    return (replace(write, request_id=f"{write.request_id}-{len(submission.numbers)}"),)
 
 
 def refusal_not_recorded(*_: object) -> None:

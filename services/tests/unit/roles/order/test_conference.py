@@ -434,15 +434,16 @@ def test_a_sale_window_includes_its_start_and_excludes_its_end(shop):
 def test_rejections_before_a_sale_window_opens_are_remembered_outside_the_main_rejection_table(
     shop,
 ):
-    """They are kept in a second table, so that a retry is still rejected."""
+    """The first opens a second table for the others, so that a retry is still rejected."""
     change(shop, early={"sale_starts_at": shop.catalog.context.clock + 1_000})
+    shop.ask(cart(("early", 1)))
     attempts = [cart(("early", 1)) for _ in range(20)]
     assert {each.reason for each in shop.race(*attempts)} == {"not_on_sale"}
-    assert len(shop.state.refusals) == 0
+    assert len(shop.state.refusals) == 1
     shop.wait(1_000)
     assert shop.ask(attempts[0]).reason == "not_on_sale"  # a delayed attempt must not buy
     assert shop.ask(cart(("early", 4))).reason == "out_of_stock"
-    assert len(shop.state.refusals) == 1
+    assert len(shop.state.refusals) == 2
 
 
 def test_a_retry_gets_the_same_rejection_when_the_stock_exceeds_32_bits(shop):

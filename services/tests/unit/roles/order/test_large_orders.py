@@ -6,7 +6,7 @@ import pytest
 
 from emporium.core.contracts.messages import shop_requests as shop
 from emporium.core.contracts.messages.events import ItemState
-from emporium.core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium.core.contracts.messages.failures import Overloaded
 from emporium.core.contracts.rules import shop_limits
 from emporium.core.ledger import order_book, sales
 from emporium.roles.order.service import RECORD_PAUSE_MS
@@ -40,7 +40,7 @@ def test_cancellations_of_large_orders_count_toward_the_limit_of_lines_in_flight
 
 def _submitted(store):
     pushes = store.orders.context.take_pushes()
-    return [each.message.request for each in pushes if isinstance(each.message, shop.SubmitOrder)]
+    return [write for each in pushes for write in getattr(each.message, "writes", ())]
 
 
 def test_only_one_large_order_is_sent_to_the_catalog_at_a_time_and_small_orders_overtake(store):
@@ -56,23 +56,12 @@ def test_only_one_large_order_is_sent_to_the_catalog_at_a_time_and_small_orders_
     assert second not in _submitted(store)
 
 
-def test_a_queued_retry_of_a_large_order_in_flight_times_out_with_an_unknown_outcome(store):
-    """A definite rejection would be wrong, because the first request may still succeed."""
-    request = cart(*LINES)
-    store.orders.ask(request, "first")
-    store.orders.ask(request, "retry")
-    store.orders.wait(2_001)
-    (said,) = store.orders.context.take_said()
-    assert (said.correlation_id, said.payload) == ("retry", OutcomeUnknown(request.request_id))
-
-
 def test_resubmissions_of_a_large_order_back_off(store):
     """A catalog that is behind must not get a copy of every cart twice a second."""
     store.orders.ask(cart(*LINES[:20]), "cart")
     sent = []
     for _ in range(7):
-        pushes = store.orders.context.take_pushes()
-        sent.append(sum(isinstance(each.message, shop.SubmitOrder) for each in pushes))
+        sent.append(len(_submitted(store)))
         store.orders.wait(RESUBMIT_MS + 20)
     assert sent == [1, 1, 0, 1, 0, 0, 0]
 

@@ -85,7 +85,10 @@ def test_attempts_before_and_after_the_deadline_both_get_the_order(shop, on_sale
     shop.catalog.commit()
     shop.catalog.commit()
     sent = [each.message for each in shop.catalog.context.take_pushes()]
-    assert [each.outcome.order.number for each in sent if hasattr(each, "outcome")] == [2, 2]
+    assert [each.outcome.outcomes[0].order.number for each in sent if hasattr(each, "outcome")] == [
+        2,
+        2,
+    ]
 
 
 @pytest.mark.parametrize("restock", [None, -9], ids=["closed", "edit rejected"])
@@ -101,7 +104,7 @@ def test_a_late_payment_gets_the_result_of_a_closing_edit_in_flight(shop, restoc
         assert shop.replies["payment"] == B_IS_OFF_SALE
 
 
-def test_a_closing_edit_does_not_overtake_a_late_payment(shop):
+def test_a_late_payment_is_rejected_if_a_closing_edit_overtakes_it(shop):
     """An edit is proposed at once, whereas other orders wait for the entry in flight."""
     shop.wait(2_000)
     for request in (cart(("a", 1)), replacing(1, *LINES)):
@@ -109,7 +112,8 @@ def test_a_closing_edit_does_not_overtake_a_late_payment(shop):
         deliver(shop)
     shop.catalog.ask(edit("b", on_sale=False), "edit")
     shop.run()
-    assert shop.states() == ["expired", "confirmed", "confirmed"]
+    assert shop.replies[request.request_id].reason == "not_on_sale"
+    assert shop.states() == ["expired", "confirmed"]
     assert shop.feed()[-1].items[0].on_sale is False
 
 

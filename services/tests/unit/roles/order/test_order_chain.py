@@ -20,6 +20,7 @@ from emporium.core.contracts.messages.order_requests import (
     OrderRecorded,
     RecordSales,
 )
+from emporium.core.ledger.decisions import decided_of
 from emporium.core.ledger.sales import next_chain
 from emporium.core.replication import wire
 from emporium.roles.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
@@ -48,17 +49,6 @@ def foreign(number):
     return replace(SALES[number - 1], request_id=KEY, chain="f" * 32)
 
 
-def reply(replica, sale):
-    """Deliver a sale as the direct reply to a retry."""
-    replica.receive(TakeDecided(0, sale.request_id, StockTaken(sale)))
-    replica.commit()
-
-
-def stream(replica, sale):
-    """Deliver a sale in the ledger stream."""
-    replica.page(sale)
-
-
 def mismatch(replica):
     """Whether the replica reports a ledger mismatch."""
     return replica.orders.status()["ledger_mismatch"]
@@ -71,28 +61,35 @@ def look_up(replica, sale):
     replica.hear(replica.call(FindOutcome), StockTaken(sale))
 
 
-@pytest.mark.parametrize("deliver", [stream, reply])
 @pytest.mark.parametrize("number", [1, 2, 3, 4])
-def test_a_sale_from_a_diverged_ledger_is_never_acknowledged(leader, deliver, number):
+def test_a_sale_from_a_diverged_ledger_is_never_acknowledged(leader, number):
     """The sale's number is already used, is the next number, or is beyond a gap."""
     leader.ask(purchase(request_id=KEY))
-    deliver(leader, foreign(number))
+    leader.hear(leader.call(TakeStock), StockTaken(foreign(number)))
     if number == 4:
         leader.page(SALES[2])
     assert leader.said().payload == OutcomeUnknown(KEY)
     assert mismatch(leader)
     leader.ask(purchase(request_id=KEY))
     assert isinstance(leader.said().payload, Unavailable)
-    leader.ask(purchase(2))
-    assert leader.said().payload == OrderRecorded(SALES[1], repeated=True)
 
 
-@pytest.mark.parametrize("deliver", [stream, reply])
-def test_a_sale_beyond_a_gap_is_acknowledged_when_the_gap_closes(leader, deliver):
+def test_a_response_that_contradicts_a_known_row_makes_the_leader_check_the_ledger(leader):
+    """The stream does not repeat that row."""
+    leader.ask(purchase(request_id=KEY))
+    number = leader.call(TakeStock).correlation_id
+    leader.receive(TakeDecided(number, "", decided_of([StockTaken(foreign(2))])))
+    assert leader.said().payload == OutcomeUnknown(KEY)
+    leader.hear(leader.call(RegisterOrders), LedgerMismatch(2, "f" * 32))
+    assert mismatch(leader)
+
+
+def test_a_sale_beyond_a_gap_is_acknowledged_when_the_gap_closes(leader):
     """The missing sale is requested without waiting for the next renewal."""
     leader.ask(purchase(4))
+    call = leader.call(TakeStock)
     leader.context.take_pushes()
-    deliver(leader, SALES[3])
+    leader.hear(call, StockTaken(SALES[3]))
     leader.wait(RETRY_MS)
     assert not leader.context.said
     assert not leader.none(FollowLedger)
@@ -103,8 +100,8 @@ def test_a_sale_beyond_a_gap_is_acknowledged_when_the_gap_closes(leader, deliver
 
 def test_two_different_sales_with_one_number_beyond_a_gap_are_a_ledger_mismatch(leader):
     """At most one of them can continue the chain."""
-    reply(leader, SALES[3])
-    reply(leader, foreign(4))
+    leader.page(SALES[3])
+    leader.page(foreign(4))
     assert mismatch(leader)
 
 

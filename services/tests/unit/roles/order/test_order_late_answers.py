@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from math import inf
-from typing import Any
 
 import pytest
 
@@ -13,7 +12,6 @@ from emporium.core.contracts.messages.catalog_requests import (
     RegisterOrders,
     StockTaken,
     TakeConflict,
-    TakeDecided,
     TakeFenced,
     TakeStock,
 )
@@ -38,10 +36,16 @@ from emporium.core.replication.effects import (
     Seen,
 )
 from emporium.roles.order.service import OPEN_LIMIT, OrderService
-from emporium.roles.order.submissions import _MAX_OPEN, RESUBMIT_MS
+from emporium.roles.order.submissions import RESUBMIT_MS
 from tests.support.fakes.fake_context import FakeContext, Said, heartbeat
 from tests.support.in_memory.catalog_data import START
-from tests.support.in_memory.orders_bench import SALES, Orders, only_purchases, purchase, registered
+from tests.support.in_memory.orders_bench import (
+    SALES,
+    Orders,
+    older_catalog,
+    purchase,
+    registered,
+)
 
 pytestmark = pytest.mark.usefixtures("kind")
 
@@ -116,7 +120,7 @@ def test_a_reelected_leader_reports_a_pending_proposal_of_its_old_epoch_as_unkno
 # --- a take's answer that comes late ---
 
 
-@only_purchases
+@older_catalog
 def test_a_rejection_that_arrives_after_the_sale_is_ignored() -> None:
     replica = registered()
     replica.ask(purchase(1))
@@ -160,7 +164,9 @@ def test_a_purchase_is_not_resubmitted_once_its_sale_has_arrived() -> None:
     [old] = replica.takes()
     replica.ask(purchase(2))
     [other] = replica.takes()
-    replica.orders.seen(replica.context, Seen(heartbeat(replica=1, epoch=2)))
+    replica.orders.seen(
+        replica.context, Seen(heartbeat(replica=1, epoch=2), replica.catalog_version)
+    )
     replica.hear(old, StockTaken(SALES[0]))
     [again] = replica.takes()
     assert ids([again]) == ["request-2"]
@@ -224,7 +230,7 @@ def test_a_purchase_past_its_deadline_fails_without_reaching_the_catalog(left_ms
 # --- orders that aren't as asked, and tables that are full ---
 
 
-@only_purchases
+@older_catalog
 def test_a_purchase_gets_a_conflict_if_the_ledger_has_a_different_sale_with_its_key() -> None:
     """The sale arrives from the ledger while the request is in flight. No activity line is
     written."""
@@ -233,18 +239,6 @@ def test_a_purchase_gets_a_conflict_if_the_ledger_has_a_different_sale_with_its_
     replica.page(SALES[0])
     assert replica.said().payload == PurchaseConflict()
     assert not replica.context.activity
-
-
-def test_at_the_limit_of_open_purchases_a_retry_is_accepted_and_a_new_key_is_rejected() -> None:
-    replica = registered()
-    for number in range(_MAX_OPEN):
-        replica.ask(purchase(request_id=f"r{number}"), number)
-    replica.ask(purchase(request_id="r0"), "joins")
-    assert not replica.context.said
-    replica.ask(purchase(request_id="new"), "refused")
-    said = replica.said()
-    assert said.correlation_id == "refused"
-    assert isinstance(said.payload, Overloaded)
 
 
 def test_requests_beyond_the_limit_of_open_requests_are_rejected_until_some_finish() -> None:
@@ -287,32 +281,9 @@ def test_a_late_rejection_does_not_end_a_retry_that_has_its_own_attempt_in_fligh
     assert replica.said().payload == PurchaseConflict()
 
 
-@only_purchases
-def test_a_purchase_succeeds_if_its_sale_arrives_in_a_response_and_not_the_ledger_stream() -> None:
-    """The catalog responds directly if it already knows the outcome of a request."""
-    replica = registered()
-    replica.ask(purchase(1))
-    number: Any = replica.call(TakeStock).correlation_id
-    replica.receive(TakeDecided(number, "request-1", StockTaken(SALES[0])))
-    replica.commit()
-    assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
-
-
 def test_orders_restored_from_a_backup_do_not_count_as_missed_orders_in_the_status() -> None:
     """They came with the group's data set."""
     replica = registered()
     for sale in SALES[:3]:
         replica.state.orders.append(0, sale)
     assert replica.orders.status()["missed_orders"] == 0
-
-
-@only_purchases
-def test_the_reply_has_no_catalog_timing_if_an_earlier_leader_requested_the_sale() -> None:
-    """An earlier leader requested the sale, which arrives while this leader registers again."""
-    replica = registered()
-    replica.ask(purchase(2), "other", 1_000)
-    replica.hear(replica.call(TakeStock), TakeFenced("group", START))
-    replica.ask(purchase(1), "waits", 1_000)
-    replica.page(SALES[0])
-    said = replica.said()
-    assert (said.correlation_id, said.timings) == ("waits", ())

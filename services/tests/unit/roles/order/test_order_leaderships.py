@@ -83,7 +83,7 @@ def test_a_new_order_group_copies_the_whole_ledger_before_registering_with_the_c
 
 @pytest.mark.parametrize("by", ["registration", "restored"])
 def test_the_order_leader_rejects_purchases_while_its_orders_contradict_the_catalogs_ledger(
-    by: str, kind
+    by: str,
 ) -> None:
     """Meanwhile the leader does not follow the ledger, and retries its registration."""
     replica = registered()
@@ -100,9 +100,6 @@ def test_the_order_leader_rejects_purchases_while_its_orders_contradict_the_cata
     said = replica.said().payload
     assert isinstance(said, Unavailable)
     assert replica.orders.status()["ledger_mismatch"] is True  # an alert asks for it
-    replica.ask(purchase(1))  # only the catalog has the current state of a cart
-    recorded = OrderRecorded(SALES[0], repeated=True)
-    assert replica.said().payload == (recorded if kind == "purchase" else said)
     assert replica.none(FollowLedger)
     replica.wait(1_000)
     replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))

@@ -47,9 +47,7 @@ class Feed:
         self.state = OrderState()
         self.pending_requests = PendingRequests(100)
         self.watch = CatalogWatch()
-        self.recorder = SaleRecorder(
-            self.state, self.pending_requests, lambda *_: None, lambda *_: None
-        )
+        self.recorder = SaleRecorder(self.state, self.pending_requests, lambda *_: None)
         self.follower = LedgerFollower(
             self.state,
             self.pending_requests,

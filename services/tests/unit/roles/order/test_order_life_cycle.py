@@ -211,14 +211,6 @@ def test_the_largest_carts_are_recorded_in_log_entries_below_one_mebibyte(store)
     assert max(map(len, store.orders.log)) < 1 << 20
 
 
-def test_no_cache_entry_is_invalidated_before_commit_while_the_items_topic_change_is_pending(store):
-    """Its cache keys would name the old topic."""
-    store.race(edit("a", topic="z"), ChangeItem("a", 1, None, key()), to=store.catalog)
-    assert store.catalog.context.early_keys[-1] == ()
-    store.ask(purchase())
-    assert "topic:z" in store.catalog.context.early_keys[-1]
-
-
 def test_the_upgrade_that_adds_the_event_feed_starts_it_with_the_items_and_then_older_orders():
     """Old orders can be retried as carts and cancelled."""
     store, old = WiredShop(level=1), purchase(quantity=2)
@@ -255,3 +247,11 @@ def test_a_catalog_restored_from_a_snapshot_keeps_its_holds_customer_limits_and_
         resumed.apply(index, command)
     assert (resumed.digest(), resumed.head()) == (store.state.digest(), store.state.head())
     journal.close()
+
+
+def test_no_cache_entry_is_invalidated_before_commit_while_the_items_topic_change_is_pending(store):
+    """Its cache keys would name the old topic."""
+    store.race(edit("a", topic="z"), ChangeItem("a", 1, None, key()), to=store.catalog)
+    assert store.catalog.context.early_keys[-1] == ()
+    store.ask(purchase())
+    assert "topic:z" in store.catalog.context.early_keys[-1]

@@ -28,14 +28,8 @@ class Service:
         self.context = FakeContext()
         self.state = OrderState()
         self.pending_requests = PendingRequests(10_000)
-        self.recorded: list[int] = []
         self.interrupted: list[int] = []
-        self.recorder = SaleRecorder(
-            self.state, self.pending_requests, self._record, self._interrupt, pause_ms
-        )
-
-    def _record(self, _context: Context, sale: Sale, _index: int) -> None:
-        self.recorded.append(sale.number)
+        self.recorder = SaleRecorder(self.state, self.pending_requests, self._interrupt, pause_ms)
 
     def _interrupt(self, _context: Context, sale: Sale) -> None:
         self.interrupted.append(sale.number)
@@ -107,7 +101,7 @@ def test_sales_are_proposed_in_ledger_order_and_reported_as_recorded_when_they_c
     assert numbers_in(command) == [1, 2]
     assert service.recorder.proposed == {"request-1", "request-2"}
     service.commit(correlation_id, command)
-    assert service.recorded == [1, 2]
+    assert service.state.watermark == 2
     assert not service.recorder.proposed
     assert not service.proposals()
     assert service.recorder.wake_at() == inf
@@ -147,7 +141,6 @@ def test_after_a_failure_sales_are_proposed_again_once_all_pending_proposals_hav
     assert service.recorder.wake_at() == inf
     service.wait(AGAIN_MS)
     assert not service.proposals()
-    assert not service.recorded
 
 
 def test_a_committed_sale_is_not_proposed_again_after_a_later_sale_fails() -> None:
@@ -179,7 +172,7 @@ def test_a_former_leader_reports_failed_proposals_as_interrupted_and_does_not_re
     service.fail(second[0])
     service.recorder.stop()
     service.fail(third[0])
-    assert (service.recorded, service.interrupted) == ([1], [3])
+    assert (service.state.watermark, service.interrupted) == (1, [3])
     assert service.recorder.wake_at() == inf
     service.wait(AGAIN_MS)
     assert not service.proposals()

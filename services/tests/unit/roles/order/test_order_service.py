@@ -31,10 +31,16 @@ from emporium.core.contracts.messages.order_requests import (
 from emporium.core.replication.effects import OVERLOADED
 from emporium.roles.order.ledger_follower import RETRY_MS
 from emporium.roles.order.service import OrderService
-from emporium.roles.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
+from emporium.roles.order.submissions import _MAX_OPEN, RESUBMIT_MS
 from tests.support.fakes.fake_context import heartbeat
-from tests.support.in_memory.catalog_data import START, sales_of
-from tests.support.in_memory.orders_bench import SALES, buy, only_purchases, purchase, registered
+from tests.support.in_memory.catalog_data import START
+from tests.support.in_memory.orders_bench import (
+    SALES,
+    older_catalog,
+    only_purchases,
+    purchase,
+    registered,
+)
 
 pytestmark = pytest.mark.usefixtures("kind")
 
@@ -58,24 +64,7 @@ def test_a_purchase_requests_a_stock_deduction_and_is_acknowledged_after_its_ord
     said = replica.said()
     assert said.payload == OrderRecorded(SALES[0], repeated=False)
     assert said.timings == (("catalog", 7.0),)
-    assert replica.context.activity == (["bought book 1"] if kind == "purchase" else [])
-
-
-@only_purchases
-def test_a_retry_of_a_recorded_purchase_is_answered_without_the_catalog() -> None:
-    """The same key with a different body is a conflict."""
-    replica = registered()
-    buy(replica, 1)
-    replica.context.activity.clear()
-    replica.ask(purchase())
-    said = replica.said()
-    assert said.payload == OrderRecorded(SALES[0], repeated=True)
-    replica.ask(purchase(quantity=2))
-    assert replica.said().payload == PurchaseConflict()
-    replica.ask(purchase(side=SELL))
-    assert replica.said().payload == PurchaseConflict()
-    assert replica.none(TakeStock)
-    assert not replica.context.activity
+    assert replica.context.activity == (["bought book 1"] if kind != "cart" else [])
 
 
 def test_a_rejection_from_the_catalog_is_passed_on_and_nothing_is_proposed() -> None:
@@ -92,38 +81,6 @@ def test_a_rejection_from_the_catalog_is_passed_on_and_nothing_is_proposed() -> 
         assert not replica.context.proposed
 
 
-@only_purchases
-def test_concurrent_purchases_with_one_key_share_one_stock_deduction() -> None:
-    """The first request gets a new order, and the others get the same order as a retry."""
-    replica = registered()
-    for correlation_id in ("a", "b", "c"):
-        replica.ask(purchase(), correlation_id)
-    replica.ask(purchase(quantity=5), "d")
-    replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
-    replica.commit()
-    replica.service.tick(replica.context)
-    said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
-    assert said == {
-        "a": OrderRecorded(SALES[0], repeated=False),
-        "b": OrderRecorded(SALES[0], repeated=True),
-        "c": OrderRecorded(SALES[0], repeated=True),
-        "d": PurchaseConflict(),
-    }
-    assert replica.context.activity == ["bought book 1"]
-
-
-def test_two_different_purchases_with_one_key_each_get_their_own_outcome_from_the_catalog() -> None:
-    """Only the catalog knows which of the two used the key first."""
-    replica = registered()
-    replica.ask(purchase(quantity=9), "misuse")
-    replica.ask(purchase(), "retry")
-    replica.hear(replica.call(TakeStock), TakeConflict())
-    replica.service.tick(replica.context)
-    replica.hear(replica.call(TakeStock), TakeRefused("out_of_stock"))
-    said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
-    assert said == {"misuse": PurchaseConflict(), "retry": PurchaseRefused("out_of_stock")}
-
-
 def test_concurrent_requests_with_one_key_each_time_out_at_their_own_deadline() -> None:
     """The catalog never responds, so every outcome is unknown."""
     replica = registered()
@@ -134,33 +91,6 @@ def test_concurrent_requests_with_one_key_each_time_out_at_their_own_deadline() 
         replica.wait(wait_ms)
         said = replica.said()
         assert (said.correlation_id, said.payload) == (name, OutcomeUnknown("request-1"))
-    assert len(replica.takes()) == 2
-
-
-def test_a_retry_queued_behind_a_timed_out_request_reports_unknown_instead_of_overload() -> None:
-    """The earlier attempt may still succeed."""
-    replica = registered()
-    replica.ask(purchase(), "first", 100)
-    replica.ask(purchase(), "retry", 120)
-    replica.takes()
-    replica.wait(100)
-    replica.said()
-    replica.hear(replica.call(TakeStock), Overloaded(5))
-    replica.wait(20)
-    assert replica.said().payload == OutcomeUnknown("request-1")
-
-
-@only_purchases
-def test_a_waiting_retry_is_not_marked_as_repeated_if_the_first_request_times_out() -> None:
-    """No other response has reported the order."""
-    replica, sale = registered(), sales_of(1, START + 5)[0]
-    replica.ask(purchase(), "first", 100)
-    replica.ask(purchase(), "retry")
-    replica.see(heartbeat(stamp=START + 100))
-    replica.wait(100)
-    replica.said()
-    replica.page(sale)
-    assert replica.said().payload == OrderRecorded(sale, repeated=False)
 
 
 def test_an_unanswered_order_of_one_line_is_resubmitted_at_a_fixed_interval() -> None:
@@ -182,12 +112,9 @@ def test_the_deadline_of_a_finished_request_does_not_end_a_later_request_with_it
     assert not replica.context.said
 
 
-def test_too_many_concurrent_requests_with_one_key_or_in_total_are_rejected_as_overload() -> None:
+def test_too_many_concurrent_requests_are_rejected_as_overload() -> None:
     replica = registered()
-    for correlation_id in range(_MAX_QUEUED + 2):
-        replica.ask(purchase(), correlation_id)
-    assert isinstance(replica.said().payload, Overloaded)
-    for number in range(_MAX_OPEN):
+    for number in range(_MAX_OPEN + 1):
         replica.ask(purchase(request_id=f"more-{number}"), number)
     assert isinstance(replica.said().payload, Overloaded)
     assert replica.none(FindOutcome)
@@ -225,8 +152,8 @@ def test_orders_are_recorded_in_ledger_order_when_responses_arrive_out_of_order(
     assert replica.state.watermark == 2
 
 
-@only_purchases
-def test_a_purchase_whose_response_is_lost_gets_its_order_from_the_ledger_stream() -> None:
+@older_catalog
+def test_a_purchase_gets_its_order_from_the_ledger_stream_of_an_older_catalog() -> None:
     replica = registered()
     replica.ask(purchase(1))
     replica.call(TakeStock)

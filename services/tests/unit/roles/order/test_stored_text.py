@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.core.contracts.messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
+from emporium.core.contracts.messages.catalog_requests import FindOutcome, StockTaken
 from emporium.core.contracts.messages.ledger_rows import (
     ROWS_LEVEL,
     LedgerRows,
@@ -44,15 +44,12 @@ def spaced_row(store):
     return f'{hashed},"{first_chain(f"{ledger.chain}{hashed}]")}",0]'
 
 
-@pytest.mark.parametrize("direct", [False, True], ids=["stream", "response"])
-def test_the_order_service_verifies_and_stores_a_ledger_row_without_reencoding_its_text(direct):
+def test_the_order_service_verifies_and_stores_a_ledger_row_without_reencoding_its_text():
     """Its record decodes with a default, as it would after a field was added."""
     store = WiredShop()
     store.wait(RECORD_PAUSE_MS)
     row, length = spaced_row(store), store.state.ledger.length
     message = LedgerRows(length, (row,), length + 1, 0)
-    if direct:
-        message = TakeDecided(0, "spaced", RowTaken(store.state.ledger.record(1), row))
     store.orders.receive(message)
     store.wait(RECORD_PAUSE_MS)
     assert not store.orders.service.status()["ledger_mismatch"]

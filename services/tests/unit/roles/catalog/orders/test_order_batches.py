@@ -100,7 +100,7 @@ def test_orders_that_arrive_during_a_commit_share_one_log_entry_and_get_separate
     leader.commit()
     assert len(leader.log) == 2
     outcomes = leader.outcomes()
-    assert sorted(outcomes) == [3, 4, 6, 7, 8]
+    assert sorted(outcomes) == [3, 4, 5, 6, 7, 8]
     assert outcomes[3] == TakeRefused("out_of_stock")
     assert (outcomes[4].order.number, outcomes[4].repeated) == (3, False)
     assert outcomes[6] == shop.Rejection("out_of_stock", 1, 0)
@@ -109,41 +109,6 @@ def test_orders_that_arrive_during_a_commit_share_one_log_entry_and_get_separate
     assert isinstance(leader.state.outcome("a"), StockTaken)
     assert [item.stock for item in leader.state.inventory.all()] == [0, 2, 0]
     assert {sent.index for sent in leader.context.pushes} == {leader.context.applied}
-
-
-def test_a_batch_invalidates_the_same_cache_keys_when_proposed_and_when_applied() -> None:
-    """The early keys and the applied keys both cover every affected cache entry."""
-    leader = Leader()
-    leader.submit(take_stock("a", "1"), cart("b", "1", "2"), take_stock("c", "2"))
-    expected = sorted([item_key("1"), item_key("2")] * 2 + [topic_key("a"), LISTS])
-    assert [sorted(keys) for keys in leader.context.early_keys] == [expected]
-    [(_, command)] = leader.context.proposed
-    assert sorted(leader.state.apply(3, command).keys) == expected
-
-
-@pytest.mark.parametrize("other", [take_stock("b", "3"), shop.SettleOrder("b", 1, "cancelled")])
-def test_a_batch_with_a_cancellation_or_likely_rejection_invalidates_no_cache_key_before_commit(
-    other: Any,
-) -> None:
-    """A cancellation or an expected rejection may change items that the early keys would omit."""
-    leader = Leader()
-    leader.submit(cart("hold", "2", hold_seconds=60))
-    leader.commit()
-    leader.submit(take_stock("a"), other)
-    assert leader.context.early_keys[1:] == [()]
-
-
-def test_an_order_invalidates_no_cache_key_before_commit_if_its_items_topic_is_changing() -> None:
-    """The keys of an order are unknown while an earlier entry changes its topic."""
-    leader = Leader()
-    leader.submit(take_stock("first", "2"))
-    leader.submit(take_stock("waiting"))
-    leader.ask(shop.EditItems("edit", (shop.ItemEdit("1", topic="b"),)))
-    correlation_id, command = leader.context.proposed.pop(0)
-    fact = leader.state.apply(3, command).fact
-    leader.service.answered(leader.context, fx.Answer(correlation_id, fx.DONE, 3, fact))
-    leader.wait(0)
-    assert leader.context.early_keys[1:] == [(), ()]
 
 
 def test_a_batch_gives_the_same_state_as_single_entries() -> None:
@@ -277,13 +242,12 @@ def test_the_limit_on_writes_in_flight_counts_orders_rather_than_entries() -> No
 
 
 def test_a_batch_lists_an_items_cache_key_once_per_sale_and_the_item_list_key_only_once() -> None:
-    """The course designs' cache log has a line per sale, whether sent early or at apply."""
+    """The course designs' cache log has a line per sale."""
     leader = Leader()
     leader.submit(*(take_stock(key, "1") for key in "abc"))
-    ((_, command),), (early,) = leader.context.proposed, leader.context.early_keys
-    applied = leader.state.apply(9, command).keys
-    for keys in (early, applied):
-        assert (keys.count(item_key("1")), keys.count(LISTS)) == (3, 1)
+    ((_, command),) = leader.context.proposed
+    keys = leader.state.apply(9, command).keys
+    assert (keys.count(item_key("1")), keys.count(LISTS)) == (3, 1)
 
 
 def leader_with_hold(lasts_ms: int = 1) -> tuple[Leader, shop.SubmitOrder]:
@@ -303,9 +267,9 @@ def using(item: str) -> shop.EditItems:
     return batch_of(shop.EditItems(f"uses-{item}", (edit,)))
 
 
-@pytest.mark.parametrize(("used", "extra"), [("2", []), ("3", [item_key("3")])])
+@pytest.mark.parametrize("used", ["2", "3"])
 def test_confirming_a_hold_invalidates_the_cache_keys_of_its_items_before_commit(
-    used: str, extra: list[str]
+    used: str,
 ) -> None:
     """Each item of the hold is named once, even if it is no longer used."""
     leader, confirmation = leader_with_hold()
@@ -315,7 +279,7 @@ def test_confirming_a_hold_invalidates_the_cache_keys_of_its_items_before_commit
     ((_, command),), early = leader.context.proposed, leader.context.early_keys[-1]
     assert set(early) >= set(leader.state.apply(9, command).keys) > set()
     items = sorted(key for key in early if key.startswith(item_key("")))
-    assert items == [item_key("1"), item_key("2"), *extra]
+    assert items == [item_key("1"), item_key("2")]
 
 
 @pytest.mark.parametrize(("lasts_ms", "state"), [(0, "confirmed"), (1, "cancelled")])
@@ -327,3 +291,12 @@ def test_cancelling_a_hold_or_confirming_it_at_expiry_invalidates_no_cache_key_b
     attempt = replace(attempt, request=replace(attempt.request, state=state))
     leader.receive(attempt, role="order", replica=1)
     assert leader.context.early_keys[-1] == ()
+
+
+def test_only_a_lone_order_that_will_succeed_invalidates_cache_keys_before_commit() -> None:
+    """A retry and a rejection leave the cache as it is."""
+    leader = Leader()
+    for orders in (["a"], ["a"], ["b", "c"], ["sold-out"]):
+        leader.submit(*map(take_stock, orders))
+        leader.commit()
+    assert leader.context.early_keys == [(item_key("1"), topic_key("a"), LISTS), (), (), ()]

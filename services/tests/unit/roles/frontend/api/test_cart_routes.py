@@ -105,7 +105,7 @@ def test_sales_metrics_count_a_rejected_cart_but_only_a_successful_one_is_tracke
     """The check for lost orders depends on the acknowledgements."""
     frontend, count, acknowledged = cart_frontend(), Mock(), []
     gate, meter = RequestPermits(1).line(), SalesMeter(count=count)
-    writer = Writer(frontend.cluster, gate, 30_000, meter, acknowledged.append)
+    writer = Writer(frontend.cluster, gate, 30_000, meter, acknowledged.extend)
     run_blocking(writer.order_async(shop.PlaceOrder(CART_KEY, ())))
     frontend.store.responses[shop.PlaceOrder] = shop.Rejection("not_on_sale")
     run_blocking(writer.order_async(shop.PlaceOrder(CART_KEY, ())))

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from emporium.core.contracts.messages.batches import Batch
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.http.overload.request_queue import Line
@@ -42,6 +43,14 @@ def purchases(shop):
     return [replica for _, replica, each in shop.connections.calls if isinstance(each, Purchase)]
 
 
+def writes_sent(shop):
+    """The number of writes in all calls to order replicas."""
+    sent = [each for role, _, each in shop.connections.calls if role == "order"]
+    return sum(
+        len(getattr(each, "writes", [each])) for each in sent if type(each) in (Batch, Purchase)
+    )
+
+
 def test_flask_routes_are_served_while_more_orders_than_threads_are_in_flight(serve):
     shop, count = make_frontend(), 50 * THREADS
     server, shop.connections.held = serve(shop), []
@@ -50,7 +59,7 @@ def test_flask_routes_are_served_while_more_orders_than_threads_are_in_flight(se
         server.connect(request("POST /v1/orders", JSON | {"Idempotency-Key": key}, ORDER))
         for key in keys
     ]
-    server.until(lambda: len(shop.connections.held) == count)
+    server.until(lambda: writes_sent(shop) == count)
     assert server.ask(request("GET /v1/openapi.json")).status == 200
     held, shop.connections.held = shop.connections.held, None
     for done in reversed(held):
@@ -89,7 +98,7 @@ def test_a_full_write_queue_returns_503_before_parsing_and_does_not_block_reads(
     server, shop.connections.held = serve(shop), []
     for _ in range(LOOP_PERMITS + frontends.MAX_WAITING):
         server.connect(request("POST /v1/orders", JSON | OPERATOR, ORDER))
-    server.until(lambda: len(shop.connections.held) == LOOP_PERMITS)
+    server.until(lambda: writes_sent(shop) == LOOP_PERMITS)
     held, shop.connections.held = shop.connections.held, None
     for path, _ in WRITES:
         assert server.ask(request(f"POST /v1/orders{path}", JSON | OPERATOR, b"{")).status == 503

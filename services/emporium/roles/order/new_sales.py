@@ -1,52 +1,48 @@
-"""Builds the order leader's messages for plain purchases, which predate carts (PROTOCOL 3.1).
+"""Tells a new sale from a retry after the order leader has resent a batch (PROTOCOL 3.1).
 
-The catalog sends no reply to a successful purchase: the order leader finds the result in the ledger
-stream. The row does not say whether this request created it, or an earlier request with the same
-idempotency key. The leader therefore compares timestamps: if the row is older than the request, the
-request is a retry.
+The catalog calls every purchase that it already has a retry, even if a lost attempt of the same
+batch has made it. A sale counts as new if it is not older than that batch, and no other response
+has reported it.
 """
 
-import math
+from collections.abc import Iterable
+from typing import Final
 
-from emporium.core.contracts.messages.catalog_requests import LedgerRecord, RequestTake, TakeStock
-from emporium.core.contracts.messages.order_requests import (
-    OrderRecorded,
-    Purchase,
-    PurchaseConflict,
-)
+from emporium.core.contracts.messages.batches import Outcome
+from emporium.core.contracts.messages.order_requests import OrderRecorded
 from emporium.core.contracts.rules.plain_purchases import is_cart
-from emporium.core.ledger.records import caused_by, sale_of
-from emporium.core.ledger.sales import fingerprint
 from emporium.core.replication.messages import Heartbeat
 from emporium.core.replication.settings import DRIFT
 from emporium.roles.order.catalog_watch import CatalogWatch
+from emporium.roles.order.known_orders import KnownOrders
+
+REMEMBERED: Final = 8_192
 
 
-def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
-    """Build the stock deduction request for attempt `number` of a plain purchase.
+class NewSales:
+    """Remembers the latest purchases that this process has reported as new."""
 
-    `group` and `epoch` identify the order leader, and `until` is the deadline in log time, the
-    never-decreasing clock that timestamps the catalog's log entries.
-    """
-    take = TakeStock(
-        purchase.item, purchase.quantity, purchase.side, purchase.request_id, group, epoch, until
-    )
-    return RequestTake(number, take)
+    def __init__(self, orders: KnownOrders) -> None:
+        self._orders = orders
+        self._reported: dict[str, None] = {}  # their chain hashes, oldest first
 
+    def note(self, outcomes: Iterable[Outcome]) -> None:
+        """Remember the new sales among these outcomes."""
+        new = [x.sale.chain for x in outcomes if type(x) is OrderRecorded and not x.repeated]
+        self._reported.update(dict.fromkeys(new))
+        if len(self._reported) > 2 * REMEMBERED:
+            self._reported = dict.fromkeys([*self._reported][-REMEMBERED:])
 
-def response(
-    purchase: Purchase, row: LedgerRecord, sent_stamp: float = math.inf
-) -> OrderRecorded | PurchaseConflict:
-    """Build the response to a purchase from the ledger row that has its idempotency key.
-
-    `sent_stamp` is the catalog's time when this request was first sent to it. An older row comes
-    from an earlier request, whose order may have been acknowledged and even cancelled since. The
-    response is then marked as `repeated`.
-    """
-    if not caused_by(row, ("take", *fingerprint(purchase))):
-        return PurchaseConflict()
-    order = sale_of(row)
-    return OrderRecorded(order, row.stamp < sent_stamp or is_cart(order))
+    def judged(self, outcome: Outcome, sent_stamp: int) -> Outcome:
+        """The outcome to report for a batch that was first sent at this log time."""
+        if not isinstance(outcome, OrderRecorded):
+            return outcome
+        sale, row = outcome.sale, self._orders.placement(outcome.sale.number)
+        is_recent = row and sale.stamp >= sent_stamp + self._orders.clock_shift(row.number)
+        is_own = not outcome.repeated or (is_recent and not is_cart(sale))
+        outcome = OrderRecorded(sale, not is_own or sale.chain in self._reported)
+        self.note([outcome])
+        return outcome
 
 
 class CatalogTime:
