@@ -298,7 +298,7 @@ class Effects(Struct):
     activity: list[object] = field(default_factory=list)  # 9. records for the activity log
     events: list[Event] = field(default_factory=list)  # 10. for the process log and the metrics
     vitals: Vitals | None = None  # before 3, so that a slow disk does not delay sending them
-    # After 4: the index and chain hash of the last applied entry, for the durability marker. They
-    # need no sync.
+    # After 4: the index and chain hash of the last committed entry, for the durability marker.
+    # They need no sync.
     committed: tuple[int, str] | None = None
     proofs: tuple[RowProof, ...] | None = None  # with 3: replace the stored row proofs with these

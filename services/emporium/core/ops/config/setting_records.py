@@ -49,6 +49,7 @@ from emporium.core.replication.election.policies import policy_of
 from emporium.core.replication.settings import CoreSettings
 
 _ADDRESS_WAIT_MS = 35_000.0  # a cluster caches DNS answers for up to 30 s
+_DEFERRED_CHARACTERS = 4_096  # about 25 single orders
 _SPARE_AFTER_MS = 25.0
 ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
 MODES: Final = ("primary-backup", "leader", "raft")
@@ -514,6 +515,7 @@ class ReplicaSettings(CommonSettings):
             keep_entries=self.keep_entries,
             pending_proposals=self.pending_proposals,
             spare_after_ms=_SPARE_AFTER_MS if may_lag else 0.0,
+            deferred_characters=_DEFERRED_CHARACTERS,
             address_wait_ms=_ADDRESS_WAIT_MS if own_address.is_dns_name else 0.0,
         )
 

@@ -170,6 +170,11 @@ class Reads:
             self.outbox.send(replica.leader_id, m.AskReadIndex(replica.epoch, self._number))
         return None
 
+    @property
+    def waiting(self) -> bool:
+        """Whether a read waits at this follower."""
+        return bool(self._at_backup)
+
     def wake_at(self) -> float:
         """When to repeat the request for a read index."""
         return self._ask_again
