@@ -11,7 +11,9 @@ state machine. Besides the classes below, these messages are logged as facts:
 """
 
 from dataclasses import dataclass, field
+from functools import lru_cache
 
+from emporium.core.contracts.messages.cache_requests import item_key
 from emporium.core.contracts.rules.attributes import ItemAttributes
 
 
@@ -75,3 +77,9 @@ class CopyInvalidated:
     """The cache invalidated its entries that contain the item."""
 
     item: str
+
+
+@lru_cache(1_024)
+def invalidation_of(key: str) -> CopyInvalidated | None:
+    """The record for an invalidated cache key; None unless it is an item's key."""
+    return CopyInvalidated(key.removeprefix(item_key(""))) if key.startswith(item_key("")) else None

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from functools import partial
 
-from emporium.contracts.activity import CopyInvalidated
+from emporium.contracts.activity import CopyInvalidated, invalidation_of
 from emporium.core.contracts.messages.cache_requests import (
     CacheHit,
     CacheMiss,
@@ -32,10 +32,10 @@ from emporium.core.replication.messages import Invalidate
 class CacheService:
     """Handles `LookupCache`, `SearchCache`, `ReadOffers`, `PutCache` and `DropCopies`.
 
-    `copies` is the cache itself. `log_activity` writes a record to the activity log.
+    `copies` is the cache itself. `log_activity` writes records to the activity log.
     """
 
-    def __init__(self, copies: LeasedCopies, log_activity: Callable[[object], None]) -> None:
+    def __init__(self, copies: LeasedCopies, log_activity: Callable[..., None]) -> None:
         self._copies = copies
         self._log_activity = log_activity
 
@@ -77,10 +77,7 @@ class CacheService:
 
     def invalidated(self, message: Invalidate) -> None:
         """Log each item in an invalidation from the catalog."""
-        for key in message.keys:
-            kind, _, name = key.partition(":")
-            if kind == "item":
-                self._log_activity(CopyInvalidated(name))
+        self._log_activity(*filter(None, map(invalidation_of, message.keys)))
 
     def drop(self, item: str) -> list[str]:
         """Drop every cache entry that contains the item, and return the dropped keys."""

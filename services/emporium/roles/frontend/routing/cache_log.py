@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 
-from emporium.contracts.activity import CacheRead, CopyInvalidated
+from emporium.contracts.activity import CacheRead, invalidation_of
 from emporium.core.contracts.messages.cache_requests import item_key
 from emporium.core.leases.client import CacheClient, Streams
 from emporium.core.leases.holder import LeaseHolder
@@ -18,7 +18,7 @@ class LoggingCacheClient(CacheClient):
         holder: LeaseHolder,
         streams: Streams,
         failure_timeout_ms: float,
-        log: Callable[[object], None],
+        log: Callable[..., None],
     ) -> None:
         self._log = log
         super().__init__(
@@ -51,6 +51,4 @@ class LoggingCacheClient(CacheClient):
             self._log(CacheRead(key.removeprefix(ITEM_PREFIX), hit))
 
     def _invalidated(self, keys: Iterable[str]) -> None:
-        for key in keys:
-            if key.startswith(ITEM_PREFIX):
-                self._log(CopyInvalidated(key.removeprefix(ITEM_PREFIX)))
+        self._log(*filter(None, map(invalidation_of, keys)))

@@ -1,12 +1,13 @@
 """Structured logs."""
 
 import io
+import itertools
 import logging
 import re
 import threading
-import time
 import warnings
 from collections.abc import Iterator
+from unittest.mock import Mock
 
 import pytest
 
@@ -146,27 +147,19 @@ def line(text: str, values: tuple[object, ...], moment: float) -> logging.LogRec
     return logging.makeLogRecord({**content, "msg": text, "args": values, "created": moment})
 
 
-def test_wanted_follows_the_log_level(out: io.StringIO) -> None:
-    """The check itself writes nothing."""
-    log = logs.logger("http")
-    assert logs.wanted(log, logging.INFO, "frequent")
-    assert not logs.wanted(log, logging.DEBUG, "frequent")
-    assert not out.getvalue()
-
-
-def test_unwanted_lines_are_counted_as_suppressed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Written and suppressed lines add up to all calls, and the next window is written again."""
-    log, stream, calls = logs.logger("http"), io.StringIO(), logs.LINES_A_WINDOW + 50
-    monkeypatch.setattr(logging.root, "handlers", [logs.handler("catalog", 1, stream)])
-    made = 0
-    for _ in range(calls):
-        if logs.wanted(log, logging.ERROR, "frequent"):
-            log.error("frequent")
-            made += 1
-    assert made < calls
-    written = stream.getvalue().count("message=frequent")
-    later = time.time() + logs.WINDOW_S + 1
-    monkeypatch.setattr(time, "time", lambda: later)
-    assert logs.wanted(log, logging.ERROR, "frequent")
-    log.handle(logging.makeLogRecord({"levelno": logging.ERROR, "msg": "next", "created": later}))
-    assert f"suppressed={calls - written}\n" in stream.getvalue()
+@pytest.mark.parametrize("size", [1, 7, logs.LINES_A_WINDOW + 1, 500])
+def test_the_lines_of_a_batch_are_limited_one_by_one(size: int) -> None:
+    """The first lines are written, the last of them is marked, and the summary counts the rest."""
+    stream = io.StringIO()
+    handler = logs.handler("catalog", 1, stream)
+    lines = [Mock(stamp_ms=n, trace=f"t{n}", fields=lambda n=n: {"n": n}) for n in range(500)]
+    for batch in itertools.batched(lines, size, strict=False):
+        record = line("frequent", (), 0)
+        vars(record).update(logs.lines(batch))
+        handler.handle(record)
+    handler.handle(line("later", (), logs.WINDOW_S + 1))
+    *written, summary, _ = stream.getvalue().splitlines()
+    expected = [(str(n), str(n)) for n in range(logs.LINES_A_WINDOW + 1)]
+    assert re.findall(r"trace_id=t(\d+) .* n=(\d+)", "\n".join(written)) == expected
+    assert [each for each in written if "more=suppressed" in each] == written[-1:]
+    assert summary.endswith(f"suppressed={len(lines) - len(written)}")
