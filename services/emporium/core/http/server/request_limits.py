@@ -5,8 +5,8 @@ cross the end of a request, and rejects a piece before the parser would buffer t
 """
 
 import re
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from emporium.core.http.server import batch_bodies
 from emporium.core.http.server.malformed import RequestRefused
@@ -32,9 +32,6 @@ SMALL_BODY_BYTES: Final = 4_096
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
 _SIZE_LINE: Final = re.compile(rb"([0-9a-fA-F]+)(?:" + _EXTENSION + rb")*\r\n")
-_CHECKED_HEADERS: Final = frozenset(
-    (b"host", b"content-type", b"content-length", b"transfer-encoding", b"expect")
-)
 _FORBIDDEN_TRAILER: Final = re.compile(
     rb"(host|content-(length|type)|transfer-encoding|trailer|te|authorization|connection):",
     re.IGNORECASE,
@@ -47,7 +44,7 @@ class RequestLimits:
     def __init__(self, max_body_bytes: int) -> None:
         """`max_body_bytes` is the body limit, except for `batch_bodies.ROUTES`, which allow
         more."""
-        self._usual_limit = max_body_bytes
+        self._usual_limit, self._batch_limit = max_body_bytes, batch_bodies.limit(max_body_bytes)
         self.reset()
 
     def reset(self) -> None:
@@ -94,31 +91,23 @@ class RequestLimits:
             raise self._too_large()
         return piece
 
-    def headers_complete(
-        self, method: str, path: str, version: str, headers: Sequence[tuple[bytes, bytes]]
-    ) -> None:
-        """Validate the HTTP version and the headers, and select the route's body limit. The parser
-        has already rejected duplicate and conflicting body lengths."""
-        if version not in ("1.1", "1.0"):
+    def headers_complete(self, environ: Mapping[str, Any], headers: int) -> None:
+        """Validate the HTTP version and the number of `headers`, and select the route's body limit.
+        The parser has already rejected duplicate and conflicting body lengths."""
+        version = environ["SERVER_PROTOCOL"]
+        if version not in ("HTTP/1.1", "HTTP/1.0"):
             raise RequestRefused(400, "the HTTP version must be 1.0 or 1.1")
-        self._check_count(len(headers))
-        self._limit = self._usual_limit
-        if (method, path) in batch_bodies.ROUTES:
-            self._limit = batch_bodies.limit(self._usual_limit)
-        self._header_memory, self.received = self.received + _HEADER_OVERHEAD * len(headers), 1
-        seen = set()
-        for name, value in headers:
-            if name not in _CHECKED_HEADERS:
-                continue
-            if name in seen:
-                raise RequestRefused(400, f"the {name.decode().title()} header is repeated")
-            seen.add(name)
-            if name == b"content-length":
-                self._announce(int(value))
-            elif name == b"transfer-encoding" and (value.lower(), version) != (b"chunked", "1.1"):
-                raise RequestRefused(400, "Transfer-Encoding must be chunked, over HTTP/1.1")
-            elif name == b"expect" and value.lower() != b"100-continue":
-                raise RequestRefused(417, "Expect must be 100-continue")
+        self._check_count(headers)
+        route = environ["REQUEST_METHOD"], environ["RAW_URI"].partition("?")[0]
+        self._limit = self._batch_limit if route in batch_bodies.ROUTES else self._usual_limit
+        self._header_memory, self.received = self.received + _HEADER_OVERHEAD * headers, 1
+        if length := environ.get("CONTENT_LENGTH"):
+            self._announce(int(length))
+        coding = environ.get("HTTP_TRANSFER_ENCODING")
+        if coding is not None and (coding.lower(), version) != ("chunked", "HTTP/1.1"):
+            raise RequestRefused(400, "Transfer-Encoding must be chunked, over HTTP/1.1")
+        if "HTTP_EXPECT" in environ and environ["HTTP_EXPECT"].lower() != "100-continue":
+            raise RequestRefused(417, "Expect must be 100-continue")
 
     def chunk_begins(self) -> None:
         """Validate the chunk size line that the parser has just read, and count the chunk against
