@@ -196,10 +196,12 @@ def read_log(name: str, folder: Path, show_rows: Progress | None = None) -> Repl
     return ReplicaLog(name, *read_any_journal(folder, show_rows))
 
 
-def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
-    """Replay a journal, and return the state after entry `upto` (0: the last entry). Raises
-    DamagedState, UnsupportedState, FailedEntry, and LocalError when the journal has a gap before
-    that entry."""
+def replay(
+    role: str, log: ReplicaLog, upto: int = 0, digests: dict[int, str] | None = None
+) -> ReplayedState:
+    """Replay a journal, and return the state after entry `upto` (0: the last entry). `digests`
+    gets the state's digest at each earlier index that it has as a key. Raises DamagedState,
+    UnsupportedState, FailedEntry, and LocalError when the journal has a gap before that entry."""
     upto = upto or log.report.last_index
     contents = log.contents
     if contents is None and log.report.problems:
@@ -213,6 +215,8 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
             if at < entry.index <= upto:
                 if entry.index != at + 1:
                     break
+                if digests and at in digests:
+                    digests[at] = machine.digest()
                 check_entry(entry)
                 if entry.kind == COMMAND:
                     _apply(machine, entry, log.name)
@@ -220,6 +224,22 @@ def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
     if at != upto:
         raise LocalError(f"{log.name}: the journal is missing entries at or before index {upto}")
     return ReplayedState(log.name, at, epoch, chain, machine)
+
+
+def replay_once(role: str, logs: Iterable[ReplicaLog]) -> dict[str, ReplayedState]:
+    """Replay the log with the oldest snapshot. Returns its state under the name of each log that
+    has the same last entry, and whose own snapshot equals the replayed state at that index."""
+    states: dict[str, ReplayedState] = {}
+    if intact := sorted((x for x in logs if x.contents), key=lambda x: x.report.snapshot_index):
+        first, *others = (x for x in intact if x.report.last_chain == intact[0].report.last_chain)
+        digests = {max(log.report.snapshot_index, 1): "" for log in others}
+        with contextlib.suppress(LocalError):  # a replay of its own reports the error
+            states[first.name] = state = replay(role, first, digests=digests)
+            for log in others:
+                index = max(log.report.snapshot_index, 1)
+                if replay(role, log, index).digest == digests[index]:
+                    states[log.name] = state
+    return states
 
 
 def _apply(machine: CatalogState | OrderState, entry: Entry, name: str) -> None:

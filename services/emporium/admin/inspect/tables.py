@@ -24,7 +24,14 @@ from emporium.admin.inspect.order_history import (
     detail_lines,
 )
 from emporium.admin.inspect.orders_files import sha256_of
-from emporium.admin.inspect.replay import DamagedState, ReplayedState, read_log, reading
+from emporium.admin.inspect.replay import (
+    DamagedState,
+    ReplayedState,
+    ReplicaLog,
+    read_log,
+    reading,
+    replay_once,
+)
 from emporium.admin.inspect.salvage import salvage
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
@@ -53,15 +60,15 @@ class _Copy(NamedTuple):
     sha256: str
 
 
-def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
+def _state_of(folder: StoreFolder, log: ReplicaLog, known: ReplayedState | None) -> ReplayedState:
     """Replay a replica's current and quarantined journals, and return the state with the most
-    committed orders."""
-    role, log = name.partition("-")[0], read_log(name, folder.replica(name))
+    committed orders. `known` is the state after `log`, if that needs no replay."""
+    role = log.name.partition("-")[0]
     evidence = [each for each in find_evidence(folder, [log])[0] if not includes(log, each)]
     evidence.sort(key=lambda each: each.last_position, reverse=True)
     histories = list(replayable(role, evidence))
     if not histories or (log.contents and log.report.group):
-        histories.insert(0, History.of(log, salvage(role, log), all_entries=True))
+        histories.insert(0, History.of(log, known or salvage(role, log), all_entries=True))
     return most_complete(histories).state
 
 
@@ -229,10 +236,14 @@ def export(
             yield f"{path}  sha256 {copy.sha256}"
         written[content] = [path_of(name, file) for file, _ in tables]
 
+    progress("reading the catalog")
+    logs = {x: read_log(x, folder.replica(x)) for x in names if x.startswith("catalog")}
+    known = replay_once("catalog", logs.values())
     for name in sorted(names):  # the catalog comes first
         progress(f"reading {name}")
         try:
-            state = _state_of(folder, name)
+            log = logs.get(name) or read_log(name, folder.replica(name))
+            state = _state_of(folder, log, known.get(name))
             if isinstance(state.machine, CatalogState):
                 catalogs.setdefault(state.chain, state)
             try:
@@ -244,7 +255,7 @@ def export(
                 yield from write(name, state, state)
             if os.path.lexists(folder.replica(name) / CONFLICT):
                 yield _export_keys(state, path_of(name, "order_keys.csv"), progress, decimals)
-            if state.name != name:
+            if state.name != name and state is not known.get(name):
                 yield f"{name}: exported from {state.name}, which is more complete than its journal"
             if state.failure:
                 failures[name] = f"{state.failure}; its files end at entry {state.index}"

@@ -1,6 +1,7 @@
 """Export, backup and restore take shortcuts through large ledgers without changing the result."""
 
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
@@ -11,12 +12,15 @@ from emporium.core.contracts.messages.events import EVENTS_LEVEL
 from emporium.core.contracts.messages.shop_requests import SettleOrder
 from emporium.core.ledger.row_pages import records_of, rows_for_new_group
 from emporium.core.ledger.sales import row_of
+from emporium.core.replication.effects import Persist
 from emporium.core.replication.feature_levels import levels
-from emporium.core.replication.messages import SetLevel
+from emporium.core.replication.messages import SetLevel, Snapshot
 from emporium.core.replication.wire import Unsupported
+from emporium.core.storage.journal import Journal
 from emporium.editions import find_edition
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
+from emporium.roles.catalog.state_machine import CatalogState
 from tests.support.in_memory.catalog_data import sales_of
 from tests.support.in_memory.store_history import History, data_files, key, write_disks
 from tests.support.large_store import large_backup
@@ -57,3 +61,26 @@ def test_restore_rejects_a_wrong_row_count_or_field_type(fields, tmp_path):
     with pytest.raises(LocalError):
         restore(folder, backup, {}, lambda _: None)
     assert not data_files(folder)
+
+
+@pytest.mark.parametrize("diverged", [False, True])
+def test_export_replays_equal_catalogs_once_and_shows_a_diverged_one(diverged, tmp_path):
+    """All three have the same log, and catalog-2 has a snapshot in its middle."""
+    history, other, folder = History(levels.BASE), History(levels.BASE), StoreFolder(tmp_path)
+    history.change("0", restock=5)
+    other.change("0", restock=7 if diverged else 5)
+    at = history.catalog[-1]
+    snapshot = Snapshot(at.index, at.epoch, at.chain, ((0, "a"),), other.state.head(), 0)
+    history.change("1", restock=1)
+    write_disks(folder, {"catalog": history.catalog})
+    journal = Journal(folder.replica("catalog-2"))
+    journal.open()
+    journal.write(Persist(snapshot=snapshot))
+    journal.close()
+    original = CatalogState.apply
+    names, target = [f"catalog-{number}" for number in range(3)], tmp_path / "export"
+    with mock.patch.object(CatalogState, "apply", autospec=True, side_effect=original) as apply:
+        list(export(folder, names, find_edition("bookstore"), target, lambda _: None))
+    first, second, third = (path.read_text() for path in sorted(target.glob("*/*.csv")))
+    assert (first == second, second == third) == (True, not diverged)
+    assert apply.call_count == 3 + diverged
