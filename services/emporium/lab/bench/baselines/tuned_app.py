@@ -14,6 +14,7 @@ from emporium.lab.bench.baselines import tuned_sql
 from emporium.lab.bench.cloud_sale import sql as sale_sql
 
 DATABASE = "TUNED_DATABASE"  # environment variable with a libpq connection string
+CONNECTIONS = "TUNED_CONNECTIONS"  # environment variable with the size of the pool
 POOL_SIZE = 16
 
 Json = dict[str, Any]
@@ -45,10 +46,11 @@ class TunedApp:
     def __init__(self) -> None:
         self._asyncpg = importlib.import_module("asyncpg")
         self._pool: Any = None
-        # Limit the concurrent hold requests, so that some pool connections stay free for
+        self._size = int(os.environ.get(CONNECTIONS, POOL_SIZE))
+        # Limit the concurrent orders, so that some pool connections can stay free for
         # confirmations. Unlike asyncpg's pool, the semaphore serves its waiters first in, first
         # out.
-        self._holds = asyncio.Semaphore(int(os.environ.get(sale_sql.HOLD_CONNECTIONS, POOL_SIZE)))
+        self._orders = asyncio.Semaphore(int(os.environ.get(sale_sql.HOLD_CONNECTIONS, self._size)))
 
     async def __call__(self, scope: Json, receive: Receive, send: Send) -> None:
         """Serve one request, or the lifespan protocol."""
@@ -67,7 +69,8 @@ class TunedApp:
             if path == "/v1/orders":
                 order = json.loads(body)
                 place = self._place_cart if "lines" in order else self._place_order
-                status, document = await place(order, key)
+                async with self._orders:
+                    status, document = await place(order, key)
             else:
                 status, document = await self._confirm(int(path.split("/")[3]), key)
         payload = json.dumps(document).encode()
@@ -83,8 +86,8 @@ class TunedApp:
         options = dict(pair.split("=") for pair in os.environ[DATABASE].split())
         self._pool = await self._asyncpg.create_pool(
             "postgresql://{user}@{host}:{port}/{dbname}".format_map(options),
-            min_size=POOL_SIZE,
-            max_size=POOL_SIZE,
+            min_size=self._size,
+            max_size=self._size,
             reset=_skip_reset,
         )
         await send({"type": "lifespan.startup.complete"})
@@ -112,8 +115,7 @@ class TunedApp:
         values = items, quantities, key, state, hold_seconds
         try:
             if customer := cart.get("customer"):
-                async with self._holds:
-                    number = await self._pool.fetchval(sale_sql.PLACE_CART, *values, customer)
+                number = await self._pool.fetchval(sale_sql.PLACE_CART, *values, customer)
             else:
                 number = await self._pool.fetchval(tuned_sql.PLACE_CART, *values)
         except self._asyncpg.UniqueViolationError:

@@ -7,10 +7,11 @@ store per cache mode run at the same time, and wrk loads them in turns.
 import secrets
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from statistics import median
 
 import requests
 
@@ -19,7 +20,9 @@ from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.config.token_files import token_to_send
 from emporium.lab.bench import cpu_time, systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.baselines import rivals, tuned_results, tuned_server, tuned_sql
+from emporium.lab.bench.baselines.tuned_app import CONNECTIONS
 from emporium.lab.bench.baselines.tuned_results import Comparison, Round, Scenario
+from emporium.lab.bench.cloud_sale.sql import SETTINGS
 from emporium.lab.bench.faults.failover import primary
 from emporium.lab.bench.load.throughput import Effort, Progress
 from emporium.lab.bench.wrk_workloads import SOLD_OUT, SOLD_OUT_ITEM
@@ -39,7 +42,9 @@ SCENARIOS = (
 )
 CACHE_MODES = ("frontend", "server")
 FULL, QUICK = Effort(4, 3), Effort(1, 1)  # wrk accepts only whole seconds
-BASELINE = "PostgreSQL"
+POOL_SIZES = (16, 64)
+"""More connections share more commits, but queue for the lock of a hot item. Each scenario is
+compared with the faster pool."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,8 @@ def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
     bin_dir = rivals.programs()
     progress("Tuned baseline: starting three PostgreSQL nodes, uvicorn and two stores")
     with ExitStack() as stack:
-        systems = {BASELINE: stack.enter_context(_baseline(bin_dir))}
+        systems = _baselines(stack, bin_dir)
+        baselines = list(systems)
         for mode in CACHE_MODES:
             store = systems_under_test.store(
                 3, mode, items=wrk_workloads.ITEMS_FILE + SOLD_OUT_ITEM
@@ -73,8 +79,11 @@ def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
                 for name, system in systems.items()
             }
             rounds = tuned_results.in_turns(turns, effort.rounds, progress)
+            best = max(
+                map(rounds.__getitem__, baselines), key=lambda x: median(y.load.rate for y in x)
+            )
             for mode in CACHE_MODES:
-                yield tuned_results.compare(scenario, mode, rounds[mode], rounds[BASELINE])
+                yield tuned_results.compare(scenario, mode, rounds[mode], best)
 
 
 def _measure(system: System, scenario: Scenario, seconds: int) -> Round:
@@ -114,13 +123,13 @@ def _store_pids(cluster: LocalCluster) -> dict[str, int]:
     return {label: members[name].pid for name, label in labels.items()}
 
 
-@contextmanager
-def _baseline(bin_dir: Path) -> Iterator[System]:
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tuned-")))
-        nodes = rivals.Nodes(folder, bin_dir)
-        database = stack.enter_context(nodes.group("primary", rivals.STANDBYS, tuned_sql.SCHEMA))
-        address, app = stack.enter_context(tuned_server.serve(database))
-        pids = {"app": app, "primary": nodes.pid("primary")}
-        pids |= {f"standby {n}": nodes.pid(name) for n, name in enumerate(rivals.STANDBYS, 1)}
-        yield System(address, lambda: pids, secrets.token_hex())
+def _baselines(stack: ExitStack, bin_dir: Path) -> dict[str, System]:
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tuned-")))
+    nodes, systems = rivals.Nodes(folder, bin_dir, settings=SETTINGS), {}
+    database = stack.enter_context(nodes.group("primary", rivals.STANDBYS, tuned_sql.SCHEMA))
+    pids = {f"standby {n}": nodes.pid(name) for n, name in enumerate(rivals.STANDBYS, 1)}
+    for size in POOL_SIZES:
+        address, app = stack.enter_context(tuned_server.serve(database, **{CONNECTIONS: str(size)}))
+        own = {"app": app, "primary": nodes.pid("primary"), **pids}
+        systems[f"PostgreSQL, {size} connections"] = System(address, own.copy, secrets.token_hex())
+    return systems
