@@ -141,6 +141,7 @@ class Plan:
     looks: bool = False  # and then also read availability, and confirm with keys
     rooms: bool = False  # and also use the capacities of level 7
     spare_after_ms: float = 0.0
+    deferred_characters: int = 0
     liveness: bool = False  # the faults stay in place around a healthy core (`liveness`)
     long_liveness: bool = False  # and the store is watched long after it has settled
     small_limits: bool = False  # few open holds, short pages and rows (`run.SMALL_LIMITS`)
@@ -193,6 +194,7 @@ def full_plan_of(seed: int) -> Plan:
     group whose voters are changing leaves no replica outside the core."""
     plan, random = plan_of(seed), Random(f"liveness {seed}")
     plan = plan.changed(looks=True, spare_after_ms=Random(f"spare {seed}").choice((0, 5, 25, 25)))
+    plan = plan.changed(deferred_characters=Random(f"defer {seed}").choice((0, 600, 4_096, 4_096)))
     if plan.conference and Random(f"rooms {seed}").randrange(2) == 0:
         plan = plan.changed(rooms=True, think_ms=plan.think_ms / 3)
     if Random(f"disks {seed}").randrange(4) == 0:

@@ -180,7 +180,7 @@ class Replica:
             write_units=plan.write_units,
             apply_entries=plan.apply_entries,
             adopted_rows=1,
-            deferred_characters=4_096 if plan.spare_after_ms else 0,
+            deferred_characters=plan.deferred_characters,
             pending_proposals=plan.pending_proposals,
             steady_ms=plan.steady_ms,
             address_wait_ms=plan.address_wait_ms,

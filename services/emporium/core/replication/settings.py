@@ -36,7 +36,7 @@ class CoreSettings:
     batch_bytes: int = 512 * 1024  # maximum size of the entries in one message
     apply_entries: int = 64  # a step stops applying at this many entries or rows: about 5 ms
     adopted_rows: int = 6  # followers adopt an entry with this many rows (PROTOCOL 1.21)
-    deferred_characters: int = 0  # a busy follower collects this much before it applies (1.21)
+    deferred_characters: int = 0  # a busy follower collects this much before it applies (1.22)
     snapshot_entries: int = 1_000  # minimum number of applied entries that makes a snapshot due
     # This many new ledger rows also make a snapshot due, because a restart has to recreate the rows
     # since the last snapshot by replaying the log.

@@ -141,6 +141,11 @@ class Log:
                 return tuple(chosen[:count])
         return tuple(chosen)
 
+    def characters(self, after: int, last: int) -> int:
+        """The size of the commands above index `after`, up to `last`."""
+        entries = self._entries[after - self.base_index : last - self.base_index]
+        return sum([len(entry.command) for entry in entries])
+
     def start_of(self, index: int, characters: int) -> int:
         """Return the index up to which the log must be compacted, so that the remaining commands up
         to `index` have at most `characters` characters."""
