@@ -227,11 +227,13 @@ def replay(
 
 
 def replay_once(role: str, logs: Iterable[ReplicaLog]) -> dict[str, ReplayedState]:
-    """Replay the log with the oldest snapshot. Returns its state under the name of each log that
-    has the same last entry, and whose own snapshot equals the replayed state at that index."""
+    """Of the logs with the same last entry, replay only the one with the oldest snapshot. Returns
+    its state under the name of each whose own snapshot equals the replayed state at that index."""
     states: dict[str, ReplayedState] = {}
-    if intact := sorted((x for x in logs if x.contents), key=lambda x: x.report.snapshot_index):
-        first, *others = (x for x in intact if x.report.last_chain == intact[0].report.last_chain)
+    equal: dict[str, list[ReplicaLog]] = {}
+    for log in sorted((x for x in logs if x.contents), key=lambda x: x.report.snapshot_index):
+        equal.setdefault(log.report.last_chain, []).append(log)
+    for first, *others in equal.values():
         digests = {max(log.report.snapshot_index, 1): "" for log in others}
         with contextlib.suppress(LocalError):  # a replay of its own reports the error
             states[first.name] = state = replay(role, first, digests=digests)

@@ -238,7 +238,8 @@ def export(
 
     progress("reading the catalog")
     logs = {x: read_log(x, folder.replica(x)) for x in names if x.startswith("catalog")}
-    known = replay_once("catalog", logs.values())
+    usual = (x for x in logs.values() if not os.path.lexists(folder.replica(x.name) / CONFLICT))
+    known = replay_once("catalog", usual)
     for name in sorted(names):  # the catalog comes first
         progress(f"reading {name}")
         try:
