@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from functools import partial
 
+from msgspec.structs import replace
+
 from emporium.contracts.activity import CopyInvalidated, invalidation_of
 from emporium.core.contracts.messages.cache_requests import (
     CacheHit,
@@ -72,7 +74,9 @@ class CacheService:
                 index = fill.value.commit_index
             case _:
                 return Malformed("key", "the cache entry's key does not match its value")
-        self._log_activity(fill)
+        # The log queues its records, so it must not keep whole lists alive.
+        is_list = isinstance(fill.value, ItemList)
+        self._log_activity(replace(fill, value=replace(fill.value, items=())) if is_list else fill)
         return Stored(self._copies.put(fill.key, fill.value, index, fill.session))
 
     def invalidated(self, message: Invalidate) -> None:

@@ -98,7 +98,7 @@ def test_the_request_log_has_a_generated_key(serve, caplog, edition, line, body)
     server = serve(make_frontend(edition=edition))
     key = server.ask(request(line, TYPE, body)).headers["Idempotency-Key"]
     server.until(lambda: caplog.records)
-    assert [each.fields["purchase"] for each in caplog.records] == [key]
+    assert [x.fields()["purchase"] for each in caplog.records for x in each.lines] == [key]
 
 
 def test_an_error_of_v1_is_a_problem_document_in_every_edition(serve):

@@ -85,7 +85,7 @@ def test_a_rejected_order_is_never_routed(shop, reason, caplog):
     assert (response.status, response.json["definite"]) == (503, True)
     assert (response.headers["X-Request-Id"], response.headers["Retry-After"]) == ("late", "1")
     assert (len(shop.counted), REQUEST_LOAD.refused()[reason] - before) == (1, 1)
-    shop.server.until(lambda: 503 in [each.fields["status"] for each in caplog.records])
+    shop.server.until(lambda: 503 in [x.status for each in caplog.records for x in each.lines])
     shop.release.set()
     shop.server.until(lambda: shop.permits.free)
     client.send(post(b"again"))

@@ -9,6 +9,7 @@ import pytest
 from emporium.core.ops.errors import SettingsError
 from emporium.core.ops.telemetry import activity_log
 from emporium.core.ops.telemetry.activity_log import ActivityLog, file_name, open_log
+from tests.support.waiting import eventually, never
 
 
 class Gate(io.StringIO):
@@ -144,3 +145,15 @@ def test_a_large_log_begins_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     lines = [line for name in reversed(names) for line in (tmp_path / name).read_text().split()]
     assert [int(line[:3]) for line in lines] == list(range(12 - len(lines), 12))
     assert all((tmp_path / name).stat().st_size <= 200 for name in names)
+
+
+def test_writing_no_records_does_not_stop_the_log():
+    """A new item invalidates only lists, which have no lines."""
+    stream = io.StringIO()
+    log = ActivityLog(stream, owned=False)
+    eventually(lambda: log._idle, "an idle writer")
+    log.write()
+    never(stream.getvalue, "a line", 0.2)
+    log.write("line")
+    eventually(lambda: stream.getvalue() == "line\n", "the line")
+    log.close()

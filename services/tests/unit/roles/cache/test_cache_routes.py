@@ -50,7 +50,7 @@ class Cache:
             holder, self.connections, 1_000.0, self._invalidated, self.clock
         )
         self.service = CacheService(
-            self.cache_client, lambda fact: self.lines.append(line_of(fact))
+            self.cache_client, lambda *facts: self.lines.extend(map(line_of, facts))
         )
         limits = web.Limits(4_096, TOKEN)
         dependencies = CacheDependencies(self.service, self.cache_client, limits)

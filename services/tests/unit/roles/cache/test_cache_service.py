@@ -68,7 +68,9 @@ class Shelf:
 def new_service(session: str = "s", minimum_index: int = 0) -> tuple[CacheService, list[str]]:
     """A service, and its activity log."""
     lines: list[str] = []
-    service = CacheService(Shelf(session, minimum_index), lambda fact: lines.append(line_of(fact)))
+    service = CacheService(
+        Shelf(session, minimum_index), lambda *facts: lines.extend(map(line_of, facts))
+    )
     return service, lines
 
 

@@ -9,8 +9,10 @@ from emporium.core.contracts.messages.batches import Batch
 from emporium.core.contracts.messages.failures import Unavailable
 from emporium.core.contracts.messages.order_requests import Purchase
 from emporium.core.http.overload.request_queue import Line
+from emporium.core.http.server import dispatcher
 from emporium.core.http.web import access
 from emporium.core.http.web.loop_routes import LOOP_ROUTES
+from emporium.roles.frontend.routing import purchasing
 from emporium.roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.in_memory import frontend as frontends
 from tests.support.in_memory.cart_frontend import CART_KEY, cart_frontend
@@ -216,3 +218,41 @@ def test_a_head_request_for_events_returns_200_without_long_polling(serve, monke
     monkeypatch.setattr("emporium.roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
     server = serve(Bench(None).frontend)
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
+
+
+@pytest.mark.parametrize("limit_ms", [1.0, 1e6])
+def test_orders_gather_behind_a_batch_until_it_ends_or_takes_long(serve, monkeypatch, limit_ms):
+    monkeypatch.setattr(purchasing, "MAX_GATHER_MS", limit_ms)
+    monkeypatch.setattr(dispatcher, "MIN_ORDERS", 0)
+    shop = make_frontend()
+    server, shop.connections.held, clients = serve(shop), [], []
+    for count in range(1, 4):
+        headers = JSON | {"Idempotency-Key": f"{count:020}"}
+        clients.append(server.connect(request("POST /v1/orders", headers, ORDER)))
+        server.until(
+            lambda count=count: (
+                writes_sent(shop) == count
+                or (limit_ms > 1 and sum(len(x.writes) for x in forming(shop)) == count - 1 > 0)
+            )
+        )
+    held, shop.connections.held = shop.connections.held, None
+    for done in held:
+        done()
+    assert {client.responses()[0].status for client in clients} == {201}
+    assert len(purchases(shop)) == (3 if limit_ms == 1 else 1)
+
+
+def forming(shop):
+    """The batches that have not been sent."""
+    return list(shop.writer._forming.values())
+
+
+def test_paths_that_differ_in_a_number_keep_their_own_arguments():
+    routes = make_frontend().client.application.extensions[LOOP_ROUTES]
+    for path, arguments in {
+        "/v1/orders/0": {"number": "0"},
+        "/v1/orders/017": {"number": "017"},
+        "/v1/orders/17x": {"number": "17x"},
+        "/v1/purchases/12": {"request_id": "12"},
+    }.items():
+        assert routes._match(path, "GET").arguments == arguments

@@ -104,7 +104,7 @@ def logged_key(frontend, route, body, caplog):
     with caplog.at_level(logging.INFO):
         frontend.client.open(path, method=method, json=body, headers=headers)
     (record,) = [each for each in caplog.records if each.msg == "answered"]
-    return record.fields["purchase"]
+    return record.lines[0].fields()["purchase"]
 
 
 def sent(route, body):
