@@ -143,7 +143,7 @@ bench-features: $(READY) ## Time searches, exports and staff commands at two siz
 	@$(RUN_IN_SERVICES) -m tests.benchmarks.features $(ARGS)
 
 .PHONY: bench-rivals
-bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
+bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, wrk)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals sale $(ARGS)
 
 .PHONY: bench-sale

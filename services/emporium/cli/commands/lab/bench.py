@@ -16,7 +16,7 @@ from emporium.cli.shared.options import Commands
 from emporium.core.contracts.roles import GROUPS
 from emporium.core.ops.config.arguments import whole_number, whole_numbers
 from emporium.lab.bench import systems_under_test
-from emporium.lab.bench.baselines import rivals, tuned_comparison
+from emporium.lab.bench.baselines import tuned_comparison
 from emporium.lab.bench.baselines.tuned_results import Comparison
 from emporium.lab.bench.cloud_sale import comparison as cloud_sale
 from emporium.lab.bench.cloud_sale import large_journal
@@ -42,7 +42,6 @@ from emporium.local.interrupts import stop_signals_interrupt
 
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
 LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}
-RIVALS = "rivals"
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 _ALWAYS_IN_JSON = ("failover", "rates", "cost", "overload", "request", "viewers", "scale", "items")
 _SALE_NUMBERS = {  # option: minimum, maximum, help
@@ -82,9 +81,6 @@ class _Run:
         show_rates(self._console, self._record("rates", RATES[name](self._effort, self._progress)))
 
     def rivals(self, _name: str) -> None:
-        show_rates(
-            self._console, self._record("rates", rivals.compare(self._effort, self._progress))
-        )
         effort = tuned_comparison.QUICK if self._quick else tuned_comparison.FULL
         show_tuned(
             self._console, self._record("tuned", tuned_comparison.run(effort, self._progress))
@@ -162,10 +158,7 @@ _BENCHMARKS = {  # in the order in which they run
     "cached": _Benchmark(_Run.rates, "lookup throughput", is_default=True),
     "uncached": _Benchmark(_Run.rates, "the same without a cache", is_default=True),
     "buy": _Benchmark(_Run.rates, "purchase throughput", is_default=True),
-    RIVALS: _Benchmark(
-        _Run.rivals,
-        "comparison with PostgreSQL behind Flask and Redis, and behind asyncpg and uvicorn",
-    ),
+    "rivals": _Benchmark(_Run.rivals, "comparison with PostgreSQL behind asyncpg and uvicorn"),
     "sale": _Benchmark(
         _Run.sale, "checkouts in a large store and in PostgreSQL, on simulated cloud disks"
     ),

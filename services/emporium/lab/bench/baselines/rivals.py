@@ -1,49 +1,32 @@
-"""Compares the store's purchase throughput with a PostgreSQL and Redis baseline in the same run.
+"""Runs the PostgreSQL baseline, which must be installed on the machine.
 
-The baseline matches the store's durability guarantee: it has three PostgreSQL nodes, and the
-primary responds once a standby also has the purchase on disk. Redis caches the items. Both must be
-installed on the machine, and `emporium bench rivals` names any missing packages.
+It matches the store's durability guarantee: it has three nodes, and the primary responds once a
+standby also has the purchase on disk.
 """
 
 import importlib.util
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from http import HTTPStatus
 from pathlib import Path
 
 from emporium.lab.bench import systems_under_test, wrk
-from emporium.lab.bench.baselines.rival_app import CACHE, DATABASE
 from emporium.lab.bench.children import running, wait_until
-from emporium.lab.bench.load import throughput
-from emporium.lab.bench.load.throughput import BARE, BUYS, LOOKUPS, Effort, Figure
-from emporium.lab.bench.measuring import Aim
-from emporium.lab.bench.systems_under_test import SystemUnderTest
 from emporium.local.errors import LocalError
 from emporium.local.interrupts import shielded
 from emporium.local.layout import HOST
 from emporium.local.ports import free_base
 from emporium.local.readiness import get_json
 
-AIMS = {1: Aim(0.7, ">= 0.7x"), 9: Aim(1.0, ">= 1x"), 32: Aim(1.0, ">= 1x")}
-"""The target throughput relative to the baseline, by number of clients."""
-OURS, THEIRS, ONE = "store, 3 replicas", "PostgreSQL x3 + Redis", "PostgreSQL x1 + Redis"
 START_S = 30.0
-WARM_BUYS = 600  # during the first purchases, files still grow and syncs are slower
-SCHEMA = """
-CREATE TABLE items (item text PRIMARY KEY, title text, stock int);
-CREATE TABLE orders (number bigserial PRIMARY KEY, item text, quantity int,
-    request_id text UNIQUE, committed_at timestamptz DEFAULT now());
-INSERT INTO items SELECT n::text, 'a book', 9000000 FROM generate_series(1, 7) n;
-"""
 STANDBYS = ("s1", "s2")
 
 
-def programs(others: Sequence[str] = ("redis-server", wrk.PROGRAM)) -> Path:
+def programs(others: Sequence[str] = (wrk.PROGRAM,)) -> Path:
     """The directory of PostgreSQL's binaries. Raises LocalError if a dependency is missing."""
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=_version)
     initdb = found[-1] if found else Path(shutil.which("initdb") or "")
@@ -54,9 +37,9 @@ def programs(others: Sequence[str] = ("redis-server", wrk.PROGRAM)) -> Path:
             f"the comparison requires {' and '.join(missing)}",
             f"on Debian and Ubuntu: apt-get install {' '.join(missing)}",
         )
-    if not all(map(importlib.util.find_spec, ("asyncpg", "psycopg2", "redis", "uvicorn"))):
+    if not all(map(importlib.util.find_spec, ("asyncpg", "uvicorn"))):
         raise LocalError(
-            "the comparison requires asyncpg, psycopg2, redis and uvicorn",
+            "the comparison requires asyncpg and uvicorn",
             "run `make bench-rivals`, which installs them",
         )
     return initdb.parent
@@ -137,7 +120,7 @@ class Nodes:
         return f"host={HOST} port={port} user={user} dbname=postgres"
 
     @contextmanager
-    def group(self, name: str, standbys: tuple[str, ...], schema: str = SCHEMA) -> Iterator[str]:
+    def group(self, name: str, standbys: tuple[str, ...], schema: str) -> Iterator[str]:
         """Run a primary and its `standbys`. If there are standbys, each commit waits for any one of
         them. Yields the primary's connection string."""
         base = free_base(HOST, tuple(range(1 + len(standbys))))
@@ -172,43 +155,3 @@ def wait_until_serving(port: int) -> None:
     """Wait until a baseline's app returns an item. Raises LocalError."""
     error = LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
     wait_until(lambda: get_json(HOST, port, "/v1/items/1")[0] == HTTPStatus.OK, START_S, error)
-
-
-@contextmanager
-def _shop(database: str, cache: int) -> Iterator[str]:
-    """Run the baseline's app. Yields its address."""
-    port = free_base(HOST, (0,))
-    served = {"EMPORIUM_ROLE": "client", "EMPORIUM_HOST": HOST, "EMPORIUM_PORT": str(port)}
-    command = (sys.executable, "-m", "emporium.lab.bench.baselines.rival_app")
-    with background(*command, **served, **{DATABASE: database, CACHE: str(cache)}):
-        wait_until_serving(port)
-        yield f"{HOST}:{port}"
-
-
-def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]:
-    """Measure the store's throughput relative to the baselines, at each client count in `AIMS`.
-    Raises LocalError."""
-    bin_dir = programs()
-    progress("Baselines: starting PostgreSQL, Redis, a bare endpoint and a store")
-    cache = free_base(HOST, (0,))
-    redis = ("redis-server", "--bind", HOST, "--port", str(cache), "--save", "")
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rivals-")))
-        nodes = Nodes(folder, bin_dir)
-        stack.enter_context(background(*redis))
-        single = stack.enter_context(nodes.group("single", ()))
-        group = stack.enter_context(nodes.group("primary", STANDBYS))
-        systems = [
-            SystemUnderTest(BARE, stack.enter_context(systems_under_test.bare_endpoint()), LOOKUPS),
-            SystemUnderTest(ONE, stack.enter_context(_shop(single, cache)), BUYS),
-            SystemUnderTest(THEIRS, stack.enter_context(_shop(group, cache)), BUYS),
-        ]
-        store = stack.enter_context(systems_under_test.store(3, "frontend"))
-        systems.append(SystemUnderTest(OURS, systems_under_test.frontends_of(store)[0], BUYS))
-        for system in systems:
-            systems_under_test.measure(system, max(AIMS), requests=WARM_BUYS)
-        for clients, aim in AIMS.items():
-            samples = throughput.in_turn(systems, clients, effort, progress)
-            yield throughput.figure("buy", samples, (OURS, THEIRS), clients, aim)
-            yield throughput.figure("buy", samples, (OURS, ONE), clients)
-            yield throughput.figure("buy", samples, (THEIRS, BARE), clients)

@@ -59,7 +59,7 @@ class System:
 
 def run(effort: Effort, progress: Progress) -> Iterator[Comparison]:
     """Measure every scenario in every cache mode. Raises LocalError."""
-    bin_dir = rivals.programs((wrk.PROGRAM,))
+    bin_dir = rivals.programs()
     progress("Tuned baseline: starting three PostgreSQL nodes, uvicorn and two stores")
     with ExitStack() as stack:
         systems = _baselines(stack, bin_dir)
