@@ -49,6 +49,8 @@ def compare_files(paths: Mapping[str, Path], file: str, *, running: bool) -> lis
     detail = ", ".join(f"{name} {text}" for name, text in hashes.items())
     if equal:
         detail = f"identical on {len(hashes)} replicas: sha256 {next(iter(hashes.values()))}"
+    elif not running:
+        detail = f"they differ, as after a kill; `emporium export` writes all orders ({detail})"
     return [Finding(title, equal or not running, detail)]
 
 

@@ -133,3 +133,13 @@ def test_growing_csv_files_are_compared_where_they_overlap(monkeypatch, item, gr
     monkeypatch.setattr(orders_files, "time", SellingTime())
     [finding] = orders_files.compare_files(paths, "orders.csv", running=True)
     assert finding.passed == passed
+
+
+def test_different_files_of_a_stopped_store_point_to_the_export(tmp_path):
+    """A kill leaves them behind, which is no fault. They must not look complete, though."""
+    paths = {name: tmp_path / name for name in ("order-0", "order-1")}
+    for count, path in enumerate(paths.values(), 1):
+        path.write_text("1,Tux\n" * count)
+    [finding] = orders_files.compare_files(paths, "orders.csv", running=False)
+    assert finding.passed
+    assert "emporium export" in finding.detail
